@@ -61,7 +61,20 @@ impl Checks {
 
     /// Creates the checkers for a new run.
     pub fn new(setup: Setup) -> Checks {
-        let invariants = checkers();
+        Checks::of(checkers(), setup)
+    }
+
+    /// For a run in which no server has cluster mode. Of all invariants, only that on lost writes applies to it.
+    pub fn without_cluster(setup: Setup) -> Checks {
+        Checks::of(Vec::new(), setup)
+    }
+
+    /// Whether an invariant is judged by [`Checks::without_cluster`].
+    pub fn needs_no_cluster(invariant: &InvariantInfo) -> bool {
+        invariant.id == crate::ledger::DESCRIPTION.id
+    }
+
+    fn of(invariants: Vec<Box<dyn Invariant>>, setup: Setup) -> Checks {
         let mut listeners = vec![Vec::new(); EventKind::COUNT];
         for (index, invariant) in invariants.iter().enumerate() {
             for kind in invariant.description().events {

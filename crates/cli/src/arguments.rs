@@ -248,6 +248,9 @@ pub(crate) struct ComposeFileArguments {
     /// Whether the command keeps the real passwords in any case.
     #[arg(skip)]
     pub(crate) needs_passwords: bool,
+    /// Whether a program runs inside the simulation, which then also gets the servers without cluster mode.
+    #[arg(skip)]
+    pub(crate) needs_standalone_servers: bool,
     /// The values of `--set` and `--vary` as `path=value`: a password among them is not replaced.
     #[arg(skip)]
     pub(crate) changes: Vec<String>,

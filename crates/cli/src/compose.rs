@@ -109,6 +109,7 @@ pub(crate) fn import(
         profiles: arguments.profile.clone(),
         create: arguments.create,
         cluster: arguments.cluster.clone(),
+        has_standalone_servers: arguments.needs_standalone_servers,
     };
     let project = if arguments.has_real_passwords() { project.with_real_passwords() } else { project };
     let (mut imported, diagnostics) =

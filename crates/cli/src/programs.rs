@@ -6,7 +6,9 @@ mod local_cluster;
 use rcsim_scenario::{ActionKind, Extension, Plan, PlannedAction, Scenario, Span, Variable};
 use serde_json::{Value, json};
 
-use crate::arguments::{ExploreArguments, ProgramArguments, ScenarioArguments, ServerArguments};
+use crate::arguments::{
+    ComposeFileArguments, ExploreArguments, ProgramArguments, ScenarioArguments, ServerArguments,
+};
 use crate::exit::CommandError;
 use crate::source::{self, ScenarioSource, ShownWarnings};
 use crate::terminal::Terminal;
@@ -30,7 +32,8 @@ pub(crate) fn find_source(
     if name.is_none() {
         return default_faults::without_file(options, terminal);
     }
-    let mut source = source::readable(source::find(name)?, &common.compose, terminal)?;
+    let compose = ComposeFileArguments { needs_standalone_servers: true, ..common.compose.clone() };
+    let mut source = source::readable(source::find(name)?, &compose, terminal)?;
     local_cluster::wait_for_compose(&mut source, common, terminal)?;
     if program.default_faults { default_faults::added_to(source, options, terminal) } else { Ok(source) }
 }

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `planning` | the run without faults, and why it may rule out a search |
 //! | `simulated`, `real_time` | the two ways to run the command |
+//! | `standalone` | the server of `--standalone` |
 //! | `tracker` | stores each result, and shows the progress |
 //! | `output`, `page` | the report and the files of findings; its page with the replays |
 
@@ -12,6 +13,7 @@ mod page;
 mod planning;
 mod real_time;
 mod simulated;
+mod standalone;
 mod tracker;
 
 use std::fs::File;

@@ -26,7 +26,7 @@ mod ziplist;
 pub use aux_fields::{Aux, SlotImport, StreamPosition};
 pub use dump::{RestoreError, dump, dump_functions, restore, restore_functions, restore_within};
 pub use error::{RdbError, RdbFault};
-pub use load::{Loaded, LoadedKey, load, load_any};
+pub use load::{Loaded, LoadedKey, load, load_any, load_standalone};
 pub use lzf::expand;
 pub use save::{RecordRef, save};
 pub use writer::RdbOptions;

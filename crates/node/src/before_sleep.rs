@@ -102,8 +102,13 @@ impl Node {
         }
         let (migrations, parts) = &mut self.split_takeover();
         migrations.resume_imports(parts, cx);
-        if self.cluster.has_deferred() {
+        if !self.cluster.has_deferred() {
+            return;
+        }
+        if self.settings.cluster_enabled {
             self.with_cluster(|cluster, host| cluster.run_deferred_before_sleep_work(host, cx));
+        } else {
+            self.cluster.drop_deferred_work();
         }
     }
 

@@ -1,11 +1,12 @@
-//! Starts a node: from its nodes.conf, as a new node, or as a member of an already running cluster (`formed`,
-//! `recorded`).
+//! Starts a node: from its nodes.conf, as a new node, as a member of an already running cluster (`formed`,
+//! `recorded`), or without cluster mode (`standalone`).
 //!
 //! Rules: BT-1, BT-4, BT-10, BT-11, NC-5, NC-10 … NC-15, HS-10, CK-6, CF-13, BS-6. The data set is loaded in
 //! `data/persistence` (BT-7). A new node ID is synced to disk before anything else happens (NC-5).
 
 mod formed;
 mod recorded;
+mod standalone;
 
 use rcsim_observe::reason::ExitCause;
 use rcsim_protocol::nodes_conf::{CorruptConfig, SavedConfig};
@@ -22,11 +23,12 @@ use crate::server::ConfigFileAccess;
 pub use crate::cluster::formed::{FormedMember, FormedTable};
 pub use formed::Formed;
 pub use recorded::Recorded;
+pub use standalone::Standalone;
 
 /// The settings and files with which a server process starts.
 #[derive(Clone, Debug)]
 pub struct Boot {
-    /// The settings. `cluster-enabled` is forced on, and `port` and `cluster-port` are replaced by the fields below.
+    /// The settings. [`Node::boot`] forces `cluster-enabled` on, and replaces `port` and `cluster-port` by the fields below.
     pub settings: Settings,
     /// The port for clients.
     pub port: u16,
@@ -94,13 +96,18 @@ impl Node {
         boot.key_clock_ms.into_iter().for_each(|unix_ms| node.set_key_clock(unix_ms));
         cx.clock = node.clock();
         node.cluster.start(saved.is_none(), cx);
-        node.server.load_acl_file_at_startup(boot.files.get(&node.settings.aclfile));
-        if let Some(found) = node.data.start_loading(&boot.files, node.cluster.am_master(), cx).transpose() {
-            node.install_loaded_data(found, cx);
-        }
-        node.exit_if_users_invalid(cx);
-        node.end_turn(cx);
+        node.load_files(&boot.files, cx);
         Ok(node)
+    }
+
+    /// Loads the users, starts to load the data set, and ends the first turn.
+    fn load_files(&mut self, files: &Files, cx: &mut Context<'_>) {
+        self.server.load_acl_file_at_startup(files.get(&self.settings.aclfile));
+        if let Some(found) = self.data.start_loading(files, self.cluster.am_master(), cx).transpose() {
+            self.install_loaded_data(found, cx);
+        }
+        self.exit_if_users_invalid(cx);
+        self.end_turn(cx);
     }
 
     /// Ends the process if redis.conf or the ACL file defines an invalid user (CM-36).
@@ -138,6 +145,9 @@ impl Node {
         if let Err(damage) = taken {
             self.data.report_data_damage(damage, cx);
             return self.exit(ExitCause::DataCorrupt, cx);
+        }
+        if !self.settings.cluster_enabled {
+            return;
         }
         let foreign = self.cluster.verify_slots_with_keys(&self.data, cx);
         self.data.delete_slots(&foreign, cx);

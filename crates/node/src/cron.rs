@@ -83,7 +83,7 @@ impl Node {
             return self.tick_all_parts(cx);
         }
         self.server.sample(cx.now_ms, self.data.keyspace().memory());
-        if self.timer.is_tenth {
+        if self.timer.is_tenth && self.settings.cluster_enabled {
             self.with_cluster(|cluster, host| cluster.cron(host, cx));
         }
     }
@@ -124,7 +124,7 @@ impl Node {
             let (data, host) = &mut self.split_data();
             data.replication_cron(host.cluster.is_in_manual_failover(), host, cx);
         }
-        if self.timer.is_tenth {
+        if self.timer.is_tenth && self.settings.cluster_enabled {
             self.with_cluster(|cluster, host| cluster.cron(host, cx));
         }
         if self.timer.is_second {

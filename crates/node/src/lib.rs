@@ -54,7 +54,7 @@ mod storage;
 mod text;
 mod turn;
 
-pub use boot::{Boot, BootError, Formed, LongRunning, Recorded};
+pub use boot::{Boot, BootError, Formed, LongRunning, Recorded, Standalone};
 pub use cluster::link::LinkId;
 pub use cluster::{nodes_conf, standalone, stepwise, view};
 pub use command_table::find::{

@@ -58,7 +58,7 @@ impl Node {
             return;
         }
         self.server.request_failover_on_shutdown(&mut self.data, cx);
-        if self.has(Change::ConfigIsSavedAtTheEnd) {
+        if self.has(Change::ConfigIsSavedAtTheEnd) && self.settings.cluster_enabled {
             self.cluster.save_config(true, cx);
         }
         // Pending output is sent before the exit, but bus messages would need another poll (LP-3).

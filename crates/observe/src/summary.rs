@@ -405,7 +405,7 @@ impl Millis {
 pub struct NodeSummary {
     /// Its name in the scenario.
     pub name: String,
-    /// `master`, `replica`, `down`, `paused` or `off`.
+    /// `master`, `replica`, `standalone` (without cluster mode), `down`, `paused` or `off`.
     pub role: &'static str,
     /// Its config epoch; as a replica its master's.
     pub config_epoch: Epoch,

@@ -35,7 +35,11 @@ impl Judge {
     pub(crate) fn new(scenario: &Scenario, view: &dyn WorldView) -> Judge {
         let setup = Setup { round_trip_ns: 2 * rcsim_world::longest_latency_ns(scenario) };
         let mut judge = Judge {
-            checks: Checks::new(setup),
+            checks: if scenario.cluster.is_absent() {
+                Checks::without_cluster(setup)
+            } else {
+                Checks::new(setup)
+            },
             faults: ClusterFaults::default(),
             ledger: WriteLedger::default(),
             service: SlotService::default(),

@@ -34,6 +34,7 @@ mod rollout;
 mod script;
 mod server_call;
 mod session;
+mod standalone;
 mod target;
 mod timeline;
 mod traffic;
@@ -76,6 +77,7 @@ pub use server_call::{
     AWAIT_PROGRAM, BEFORE_7_0, CANNOT_CONTINUE, ServerCall, StartingServers, TOOL_VARIABLE,
 };
 pub use session::Session;
+pub use standalone::StandaloneRole;
 pub use target::{SlotRef, Target};
 pub use timeline::{Awaited, Entry, When};
 pub use variable::Variable;

@@ -17,6 +17,7 @@ mod restart;
 mod rollout;
 mod root;
 mod session;
+mod standalone;
 mod target;
 mod timeline;
 mod zones;

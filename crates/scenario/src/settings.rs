@@ -157,10 +157,6 @@ fn check_value(field: &Field, directive: &Directive, diagnostics: &mut Diagnosti
         let message = format!("invalid value for \"{}\"", directive.name);
         let error = diagnostics.error(code::BAD_SETTING, node.place, message).at(&node.pointer);
         error.label(reason).help(format!("its default is \"{}\"", show(directive.name, directive.default)));
-    } else if directive.name == "cluster-enabled" && value(field, directive).as_deref() == Ok("no") {
-        let message = "\"cluster-enabled\" cannot be \"no\": rcsim simulates only nodes of a cluster";
-        let error = diagnostics.error(code::BAD_SETTING, node.place, message.to_owned()).at(&node.pointer);
-        error.help("remove the setting; for a server without a cluster start a real redis-server");
     } else if directive.effect != DirectiveEffect::Live {
         warn_of_no_effect(directive, field.key_place, node, diagnostics);
     } else if let Some(text) = node.text().or(node.number()) {

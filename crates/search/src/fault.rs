@@ -13,6 +13,8 @@ pub(crate) enum Fault {
     WriteLost,
     /// The briefest death of a master. A test that gives up on the longer ones never reaches its assertions.
     BriefCrash,
+    /// A standalone server shuts down in order, and starts again.
+    Restart,
     SlotHalfMoved,
     Killed,
     PausedAfter,
@@ -50,6 +52,7 @@ pub(crate) enum Column {
     ReplyLost,
     WriteLost,
     Reset,
+    NodeRestarts,
     NodeDies,
     NodeFrozen,
     HostSilent,
@@ -68,6 +71,7 @@ impl Column {
             Column::ReplyLost => "reply lost",
             Column::WriteLost => "write lost",
             Column::Reset => "conn. reset",
+            Column::NodeRestarts => "node restarts",
             Column::NodeDies => "node dies",
             Column::NodeFrozen => "node frozen",
             Column::HostSilent => "host silent",
@@ -86,6 +90,7 @@ impl Column {
             Column::ReplyLost => "reply lost",
             Column::WriteLost => "write lost",
             Column::Reset => "conn. reset",
+            Column::NodeRestarts => "node restarts",
             Column::NodeDies => "node dies",
             Column::NodeFrozen => "node frozen",
             Column::HostSilent => "host silent",
@@ -100,12 +105,13 @@ impl Column {
 }
 
 impl Fault {
-    pub(crate) const ALL: [Fault; 20] = {
+    pub(crate) const ALL: [Fault; 21] = {
         use Fault::*;
         [
             ReplyLost,
             WriteLost,
             BriefCrash,
+            Restart,
             SlotHalfMoved,
             Killed,
             PausedAfter,
@@ -138,6 +144,7 @@ impl Fault {
             Fault::BriefCrash => {
                 ("node-replaced", In::NodeDies, "the master dies, and is replaced at once, before")
             }
+            Fault::Restart => ("node-restarts", In::NodeRestarts, "the server is restarted before"),
             Fault::Crash => ("node-dies", In::NodeDies, "the node dies before"),
             Fault::CrashForGood => ("node-gone", In::NodeDies, "the node dies for good before"),
             Fault::Freeze => ("node-frozen", In::NodeFrozen, "the node freezes before"),
@@ -188,7 +195,7 @@ impl Fault {
 
     /// Whether a node stops serving without handing over, so that writes can be lost with it.
     pub(crate) const fn takes_node_down(self) -> bool {
-        self.is_outage() || matches!(self, Fault::BriefCrash | Fault::WriteLost)
+        self.is_outage() || matches!(self, Fault::BriefCrash | Fault::WriteLost | Fault::Restart)
     }
 
     /// Whether it ends or blocks connections. A client may then fail commands that it never sends.

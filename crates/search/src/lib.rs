@@ -38,7 +38,7 @@ pub use accepted::Accepted;
 pub use fault::fault_clauses;
 pub use flaky::{OTHER_SEEDS, with_other_seeds};
 pub use observed::{Ending, Observed};
-pub use plan::{Abilities, Backend, Outline, SavedFinding, Search, node_timeout_ms};
+pub use plan::{Abilities, Backend, Outline, SavedFinding, Search, node_timeout_ms, servers_beside};
 pub use report::{Caption, FailOn, Finding, Replay, Report};
 pub use result::{Failure, InjectionResult, Outcome, Results};
 pub use runs::{Extent, Runner};

@@ -34,11 +34,14 @@ use crate::kinds::{self, Call, Kind};
 use crate::suite::Suite;
 use aim::Surroundings;
 use limits::Limits;
+pub use limits::servers_beside;
 pub use outline::Outline;
 pub use saved::SavedFinding;
 
 /// What a run gets beyond its faults and its length without them, before `until` heals all.
 const MARGIN: Span = Span::from_secs(30);
+/// A standalone server has no node timeout to go by, so it is away for as long as a node of the default cluster.
+const STANDALONE_OUTAGE: Span = Span::from_secs(8);
 const MOST_PAIRS: usize = 20;
 
 /// What the caller can do to the applications.
@@ -185,7 +188,7 @@ impl Search {
             kinds: Vec::new(),
             injections: Vec::new(),
             saved: None,
-            outline: Outline { not_judged: limits::not_judged(calm, backend), ..Outline::default() },
+            outline: Outline { not_judged: limits::not_judged(base, calm, backend), ..Outline::default() },
             suite: None,
         }
     }
@@ -222,7 +225,13 @@ fn time_limit(calm: &Summary, calls: &[&Call<'_>]) -> Option<Span> {
 fn pairs(singles: &[AimedFault], count: usize, seed: u64) -> Vec<Vec<AimedFault>> {
     let among = |faults: &[Fault]| Vec::from_iter(singles.iter().filter(|it| faults.contains(&it.fault)));
     let of_connections = among(&[Fault::ReplyLost, Fault::Reset]);
-    let of_cluster = among(&[Fault::BriefCrash, Fault::Failover, Fault::SlotHalfMoved, Fault::ReplicaLags]);
+    let of_cluster = among(&[
+        Fault::BriefCrash,
+        Fault::Restart,
+        Fault::Failover,
+        Fault::SlotHalfMoved,
+        Fault::ReplicaLags,
+    ]);
     let draw = |round: u64, length: usize| {
         Some(mix(mix(seed).wrapping_add(round)).checked_rem(length as u64)? as usize)
     };
@@ -247,6 +256,9 @@ fn has_replica(node: &NodeSummary, calm: &Summary) -> bool {
 
 /// Long enough for a failover, so that no master comes back empty.
 pub(crate) fn outage(scenario: &Scenario) -> Span {
+    if scenario.cluster.is_absent() {
+        return STANDALONE_OUTAGE;
+    }
     Span::from_millis(2 * node_timeout_ms(scenario) + 4_000)
 }
 

@@ -9,6 +9,8 @@ use crate::kinds::{Call, calls};
 pub enum SetupProblem {
     /// Its last request got MOVED, and it has never asked which node has which slots.
     NoClusterClient,
+    /// Its last request was a CLUSTER command, and no server has cluster mode.
+    NoCluster,
     /// It has got no request served.
     NothingServed,
 }
@@ -19,10 +21,13 @@ impl SetupProblem {
         let applications = run.judgement().applications();
         let all = Vec::from_iter(applications.iter().flat_map(calls));
         let is_moved = |call: &Call<'_>| call.error().is_some_and(|text| text.starts_with("MOVED "));
+        let is_standalone = run.nodes.iter().all(|node| node.role == "standalone");
         if all.iter().rfind(|call| call.has_kind()).is_some_and(is_moved)
             && !all.iter().any(|call| call.is_any(&["CLUSTER"]))
         {
             Some(SetupProblem::NoClusterClient)
+        } else if is_standalone && all.last().is_some_and(|call| call.is_any(&["CLUSTER"])) {
+            Some(SetupProblem::NoCluster)
         } else if all.iter().any(Call::has_result) {
             None
         } else {

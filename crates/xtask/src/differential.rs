@@ -13,7 +13,8 @@
 //! | `nature` | differences that cannot be avoided, and are not compared |
 //! | `decompressed` | DUMP payloads without their compression |
 //!
-//! Both are a master with all slots. The node uses the server's clock: TIME is sent to the server before each command.
+//! Both are a master with all slots, or both have no cluster mode.
+//! The node uses the server's clock: TIME is sent to the server before each command.
 
 mod commands;
 mod coverage;
@@ -72,6 +73,9 @@ pub(crate) struct DifferentialArguments {
     /// Commands, or steps, of each sequence
     #[arg(long, default_value_t = COMMANDS, value_parser = clap::value_parser!(u32).range(1..=100_000))]
     commands: u32,
+    /// Compare two servers without cluster mode
+    #[arg(long)]
+    standalone: bool,
     /// Fail if there is no redis-server 7.0.15
     #[arg(long)]
     required: bool,
@@ -101,6 +105,7 @@ pub(crate) fn differential(arguments: &DifferentialArguments) -> Result<(), Stri
             return Ok(());
         }
     };
+    let program = ServerProgram { is_standalone: arguments.standalone, ..program };
     let seeds = arguments.seeds;
     let mut differences: BTreeMap<String, u64> = BTreeMap::new();
     let mut compared = 0;
@@ -108,9 +113,12 @@ pub(crate) fn differential(arguments: &DifferentialArguments) -> Result<(), Stri
     let mut control = RedisClient::connect(server.port)?;
     let defaults = settings::of_server(&mut control)?;
     for seed in arguments.seed..arguments.seed + seeds {
-        let mut sides = CommandSides::new(&server, program.version)?;
-        let done = sides
-            .play(Sequence::new(&Streams::new(seed), program.version, arguments.only), arguments.commands);
+        let mut sides = CommandSides::new(&server, &program)?;
+        let mut sequence = Sequence::new(&Streams::new(seed), program.version, arguments.only);
+        if program.is_standalone {
+            sequence.leave_cluster_mode();
+        }
+        let done = sides.play(sequence, arguments.commands);
         compared += sides.compared;
         if let Err(difference) = done {
             println!("seed {seed}: {difference}\n");
@@ -118,16 +126,19 @@ pub(crate) fn differential(arguments: &DifferentialArguments) -> Result<(), Stri
         }
         settings::restore(&mut control, &defaults)?;
     }
-    let (commands, different) = table::compare(&mut CommandSides::new(&server, program.version)?)?;
+    let (commands, different) = table::compare(&mut CommandSides::new(&server, &program)?)?;
     for difference in different {
         println!("command table: {difference}\n");
         *differences.entry("command table".to_owned()).or_default() += 1;
     }
     println!("COMMAND INFO of {commands} commands was compared");
     let mut not_sent = coverage::NOT_SENT.to_vec();
+    if program.is_standalone {
+        not_sent.extend(coverage::STANDALONE_NOT_SENT);
+    }
     // Later versions have many directives that a node does not know.
     if program.version == Version::Redis70 {
-        for difference in settings::compare(&mut CommandSides::new(&server, program.version)?, &defaults) {
+        for difference in settings::compare(&mut CommandSides::new(&server, &program)?, &defaults) {
             println!("settings: {difference}\n");
             *differences.entry("settings".to_owned()).or_default() += 1;
         }
@@ -181,7 +192,7 @@ struct CommandSides {
 }
 
 impl CommandSides {
-    fn new(server: &RealServer, version: Version) -> Result<CommandSides, String> {
+    fn new(server: &RealServer, program: &ServerProgram) -> Result<CommandSides, String> {
         let mut control = RedisClient::connect(server.port)?;
         for command in ["FLUSHALL", "FUNCTION FLUSH", "SCRIPT FLUSH", "ACL LOG RESET", "CONFIG RESETSTAT"] {
             control.ask(&Command::new(command.split(' ')))?;
@@ -193,7 +204,7 @@ impl CommandSides {
                 control.ask(&Command::new([&b"ACL"[..], b"DELUSER", &name]))?;
             }
         }
-        let mut simulated = Simulated::new(version, control.now_ms()? - HEAD_START_MS);
+        let mut simulated = Simulated::new(program, control.now_ms()? - HEAD_START_MS);
         let real = (0..CONNECTIONS).map(|_| RedisClient::connect(server.port)).collect::<Result<_, _>>()?;
         (0..CONNECTIONS).for_each(|connection| simulated.open(connection));
         let replica = Propagated::begin(server, &mut control, &mut simulated)?;

@@ -15,6 +15,7 @@ pub(super) const EXAMPLES: &str = "\
 Examples:
   rcsim test -- python3 wallet.py                  it finds the nodes as n1:6379 and in RCSIM_NODES
   rcsim test --port 7000 -- pytest                 the tests expect a cluster on localhost
+  rcsim test --standalone -- pytest                they expect one Redis at localhost:6379
   rcsim test compose.yml -- npm test
   rcsim test --write-expected known.txt -- pytest  accept today's findings
   rcsim test --expect known.txt -- pytest          fail only for new ones
@@ -46,6 +47,11 @@ pub(crate) struct TestArguments {
     /// services, once for each fault and by default one run at a time
     #[arg(long)]
     pub(crate) real_time: bool,
+    /// Test against one server without cluster mode, at localhost:6379 or this port. With --port or a file, it runs
+    /// beside that cluster and gets no faults
+    #[arg(long, value_name = "PORT", num_args = 0..=1, require_equals = true, default_missing_value = "6379",
+          value_parser = clap::value_parser!(u16).range(1..))]
+    pub(crate) standalone: Option<u16>,
     /// Run all later tests after each fault too, and add no options to a test runner
     #[arg(long)]
     pub(crate) whole_runs: bool,

@@ -141,7 +141,8 @@ fn faults(calm: &Scenario, run: &Summary) -> (Span, Value) {
 fn used_masters(run: &Summary) -> Vec<String> {
     let writes = run.records.iter().filter(|record| matches!(record.event, Event::KeysChanged { .. }));
     let written = BTreeSet::from_iter(writes.filter_map(|record| Some(record.place?.index())));
-    let masters = run.nodes.iter().enumerate().filter(|(_, node)| node.master.is_none());
+    let masters =
+        run.nodes.iter().enumerate().filter(|(_, node)| node.master.is_none() && node.role != "standalone");
     masters
         .filter(|(index, _)| written.is_empty() || written.contains(index))
         .map(|(_, node)| node.name.clone())

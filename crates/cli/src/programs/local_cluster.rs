@@ -3,7 +3,7 @@
 use std::net::{IpAddr, Ipv4Addr};
 
 use rcsim_runner::{Keep, Options};
-use rcsim_scenario::{NodeOverride, Scenario, Span};
+use rcsim_scenario::{Cluster, NodeOverride, Scenario, Span, StandaloneRole};
 
 use crate::arguments::ScenarioArguments;
 use crate::exit::CommandError;
@@ -90,14 +90,8 @@ pub(super) fn wait_for_compose(
         return Ok(());
     };
     let (name, cluster) = (&source.name, &alone.cluster);
-    let mut settings = cluster.settings.iter().chain(cluster.nodes.iter().flat_map(|node| &node.settings));
-    if !common.compose.has_real_passwords()
-        && settings.any(|(name, value)| name == "requirepass" && !value.is_empty())
-    {
-        return Err(CommandError::Message(format!(
-            "the program could not log in, because the passwords of {name} become placeholders; add --keep-passwords, \
-             which also leaves them in saved files"
-        )));
+    if !common.compose.has_real_passwords() {
+        check_passwords(name, cluster, terminal)?;
     }
     let run = rcsim_runner::run(&alone, &Options { keep: Keep::Story, ..Options::seeded(1) });
     if !run.nodes.iter().any(|node| node.state == "ok") {
@@ -118,5 +112,24 @@ pub(super) fn wait_for_compose(
     source
         .defaults
         .push(("until".to_owned(), Span::from_millis(alone.until.as_millis() + start_s * 1_000).to_string()));
+    Ok(())
+}
+
+/// Refuses a file whose servers have a placeholder for their password. A standalone server beside them may be unused.
+fn check_passwords(file: &str, cluster: &Cluster, terminal: &Terminal) -> Result<(), CommandError> {
+    let advice = "add --keep-passwords, which also leaves them in saved files";
+    for node in &cluster.nodes {
+        let mut settings = cluster.settings.iter().chain(&node.settings);
+        if !settings.any(|(name, value)| name == "requirepass" && !value.is_empty()) {
+            continue;
+        }
+        let cause = format!("the passwords of {file} become placeholders");
+        if cluster.standalone_role(&node.name) != Some(StandaloneRole::Beside) {
+            return Err(CommandError::Message(format!(
+                "the program could not log in, because {cause}; {advice}"
+            )));
+        }
+        terminal.warning(&format!("the program cannot log in to {}, because {cause}; {advice}", node.name));
+    }
     Ok(())
 }

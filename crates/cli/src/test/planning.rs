@@ -7,7 +7,7 @@ use rcsim_observe::program_failure::without_colours;
 use rcsim_report::secrets::Secrets;
 use rcsim_search::{
     Budget, CommandKind, Ending, Extent, OTHER_SEEDS, Observed, SavedFinding, Search, SetupProblem,
-    with_other_seeds,
+    servers_beside, with_other_seeds,
 };
 
 use super::{GoOn, LAST_LINES, Session, ends_runs_early};
@@ -17,8 +17,8 @@ use crate::progress::Spinner;
 use crate::stopwatch::Stopwatch;
 
 pub(super) const PROGRESS: &str = "running without faults";
-const ONLY_NODES: &str = "only the cluster runs inside the simulation, so for a standalone Redis or another service, \
-                          even one of a Compose file, start that yourself and use --real-time";
+const ONLY_NODES: &str = "only Redis runs inside the simulation, so for another service, even one of a Compose file, \
+                          start that yourself and use --real-time";
 
 pub(super) struct Planned {
     pub(super) search: Search,
@@ -117,20 +117,42 @@ fn why_it_fails(session: &Session<'_>, calm: &Observed, budget: &Budget, go_on: 
 }
 
 fn advice(session: &Session<'_>, calm: &Observed) -> String {
-    let nodes = match session.arguments.real_time {
-        true => "it finds the nodes in RCSIM_NODES, or at the ports from --port on",
-        false => {
-            "it finds the nodes as n1:6379, in RCSIM_NODES, or with --port on 127.0.0.1, and gets a variable only with --env"
-        }
-    };
+    let nodes = where_it_finds_servers(session);
+    let beside = servers_beside(session.venue.base());
     match SetupProblem::of(&calm.summary) {
         Some(SetupProblem::NoClusterClient) => {
-            "its client got MOVED and never asked for the slots, so it seems to be no cluster client; use one, or put \
-             all keys on the first node with --set cluster.masters=1"
+            "its client got MOVED and never asked for the slots, so it seems to be no cluster client; use one, test \
+             against a server without cluster mode (--standalone, without --port or a file), or put all keys on the \
+             first node with --set cluster.masters=1"
                 .to_owned()
         }
+        Some(SetupProblem::NoCluster) => {
+            "it sent a CLUSTER command to a standalone server, so it seems to need a cluster; leave out --standalone, \
+             or add --port for a cluster beside that server"
+                .to_owned()
+        }
+        Some(SetupProblem::NothingServed) if calm.ending == Ending::Passed && !beside.is_empty() => format!(
+            "its requests to the standalone {} do not count; to try faults there, use --standalone without --port or \
+             a file",
+            beside.join(", ")
+        ),
         _ if session.venue.lacks_services() => format!("{nodes}; {ONLY_NODES}"),
         _ => nodes.to_owned(),
+    }
+}
+
+fn where_it_finds_servers(session: &Session<'_>) -> &'static str {
+    let is_standalone = session.venue.base().cluster.is_absent();
+    match (session.arguments.real_time, is_standalone) {
+        (true, true) => "it finds the server in RCSIM_NODES, or at the port of --standalone",
+        (true, false) => "it finds the nodes in RCSIM_NODES, or at the ports from --port on",
+        (false, true) => {
+            "it finds the server in RCSIM_NODES, or at its port on localhost, and gets a variable only with --env"
+        }
+        (false, false) => {
+            "it finds the nodes as n1:6379, in RCSIM_NODES, or with --port on 127.0.0.1, gets a server without cluster \
+             mode only with --standalone or from a Compose file, and a variable only with --env"
+        }
     }
 }
 

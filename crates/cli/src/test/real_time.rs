@@ -15,8 +15,8 @@ use rcsim_report::verdict_word;
 use rcsim_scenario::Scenario;
 use rcsim_search::{Abilities, Backend, Ending, Extent, Observed};
 
-use super::{GoOn, Venue, around_file, default_source};
-use crate::arguments::TestArguments;
+use super::{GoOn, Venue, around_file, default_source, standalone};
+use crate::arguments::{ProgramArguments, TestArguments};
 use crate::exit::{CommandError, Exit};
 use crate::stopwatch::Stopwatch;
 use crate::terminal::Terminal;
@@ -31,6 +31,8 @@ const MOST_OUTPUT: usize = 64 << 20;
 pub(super) struct RealTime<'a> {
     arguments: &'a TestArguments,
     base: Scenario,
+    /// The real port of the first node, unless any will do.
+    port: Option<u16>,
     /// The length of the first run; 0 before its end.
     calm_ms: AtomicU64,
 }
@@ -46,15 +48,24 @@ impl<'a> RealTime<'a> {
                 "--real-time serves simulated nodes, whose clocks can show your date; leave out --server",
             );
         }
-        if arguments.program.port.is_some() && arguments.parallel.is_given() && arguments.parallel.jobs() > 1
-        {
-            return refuse("only one cluster at a time can have the real ports of --port; leave out --jobs");
+        let alone = standalone::source_if_alone(arguments);
+        if arguments.standalone.is_some() && alone.is_none() {
+            return refuse(
+                "--real-time serves a cluster or a standalone server, but not both; leave out --standalone, and start \
+                 that server yourself",
+            );
+        }
+        let port = arguments.program.port.or(arguments.standalone);
+        if port.is_some() && arguments.parallel.is_given() && arguments.parallel.jobs() > 1 {
+            return refuse(
+                "only one run at a time can have the real ports of --port or --standalone; leave out --jobs",
+            );
         }
         let common = &arguments.common;
-        let source = arguments
-            .scenario
-            .as_deref()
-            .map_or_else(|| Ok(default_source()), |name| source::find(Some(name)))?;
+        let source = match arguments.scenario.as_deref() {
+            None => alone.unwrap_or_else(default_source),
+            name => source::find(name)?,
+        };
         let source = source::readable(source, &common.compose, terminal)?;
         let (mut scenario, seed) = source::scenario(&source, common, terminal)?;
         if source.imported.is_some_and(|imported| imported.is_compose) {
@@ -67,6 +78,7 @@ impl<'a> RealTime<'a> {
         Ok(RealTime {
             arguments,
             base: Scenario { seed: Some(seed), ..scenario },
+            port,
             calm_ms: AtomicU64::new(0),
         })
     }
@@ -108,7 +120,7 @@ impl Venue for RealTime<'_> {
     }
 
     fn run(&self, scenario: &Scenario, _: Extent, go_on: GoOn<'_>) -> Result<Observed, String> {
-        let (seed, port) = (scenario.seed.unwrap_or(1), self.arguments.program.port.unwrap_or(0));
+        let (seed, port) = (scenario.seed.unwrap_or(1), self.port.unwrap_or(0));
         let opened = Gateway::open(scenario, seed, port, Pace::times(1).with_machine_date());
         let mut gateway = opened.map_err(|error| error.to_string())?;
         let limit_ms = match self.calm_ms.load(Ordering::Relaxed) {
@@ -144,7 +156,8 @@ impl Venue for RealTime<'_> {
     }
 
     fn repeat(&self) -> Vec<Option<String>> {
-        around_file(&["test", "--real-time"], self.arguments.program.to_words())
+        let program = ProgramArguments { port: self.port, ..self.arguments.program.clone() };
+        around_file(&["test", "--real-time"], program.to_words())
     }
 
     fn jobs(&self) -> usize {

@@ -7,7 +7,7 @@ use rcsim_runner::{Options, Servers};
 use rcsim_scenario::{ActionKind, Entry, Scenario, Span};
 use rcsim_search::{Abilities, Backend, Ending, Extent, Observed, Watch};
 
-use super::{GoOn, Venue, around_file, default_source};
+use super::{GoOn, Venue, around_file, default_source, standalone};
 use crate::arguments::{ProgramArguments, TestArguments};
 use crate::exit::CommandError;
 use crate::servers::OpenBinaries;
@@ -34,11 +34,16 @@ impl<'a> Simulated<'a> {
         terminal: &Terminal,
     ) -> Result<Simulated<'a>, CommandError> {
         let TestArguments { common, servers, program, .. } = arguments;
+        let alone = standalone::source_if_alone(arguments);
+        let is_alone = alone.is_some();
         let source = match arguments.scenario.as_deref() {
-            None => default_source(),
+            None => alone.unwrap_or_else(default_source),
             name => programs::find_source(name, (common, servers, program), terminal)?,
         };
-        let (scenario, seed) = programs::scenario(&source, common, program, terminal)?;
+        let (mut scenario, seed) = programs::scenario(&source, common, program, terminal)?;
+        if !is_alone && let Some(port) = arguments.standalone {
+            standalone::add_beside(&mut scenario, port)?;
+        }
         Ok(Simulated {
             arguments,
             is_from_compose: source.imported.as_ref().is_some_and(|it| it.is_compose),

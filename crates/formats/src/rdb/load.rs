@@ -59,7 +59,22 @@ pub struct LoadedKey {
 pub fn load(bytes: &[u8], skip_expired_before_ms: Option<i64>, server: Model) -> Result<Loaded, RdbError> {
     let mut reader = RdbReader::new(bytes);
     let version = read_header(&mut reader, server)?;
-    load_after_header(reader, bytes, version, skip_expired_before_ms, server)
+    let has_databases = server.has(Change::DatabasesAreCounted);
+    load_after_header(reader, bytes, version, Loader { skip_expired_before_ms, server, has_databases })
+}
+
+/// Like [`load`], for a server without cluster mode, which has several databases in every version.
+///
+/// # Errors
+/// As for [`load`].
+pub fn load_standalone(
+    bytes: &[u8],
+    skip_expired_before_ms: Option<i64>,
+    server: Model,
+) -> Result<Loaded, RdbError> {
+    let mut reader = RdbReader::new(bytes);
+    let version = read_header(&mut reader, server)?;
+    load_after_header(reader, bytes, version, Loader { skip_expired_before_ms, server, has_databases: true })
 }
 
 /// Loads an RDB file of any release, even of one that is newer than every simulated version, with its expired keys. The
@@ -78,16 +93,26 @@ pub fn load_any(bytes: &[u8]) -> Result<Loaded, RdbError> {
     let newest = versions
         .find(|version| version.has(Change::RdbSignatureIsValkey) == names_valkey && version.is_newest());
     let server = newest.expect("each signature has a newest version");
-    load_after_header(reader, bytes, server.snapshots().into(), None, server)
+    let has_databases = server.has(Change::DatabasesAreCounted);
+    let loader = Loader { skip_expired_before_ms: None, server, has_databases };
+    load_after_header(reader, bytes, server.snapshots().into(), loader)
+}
+
+/// The server that loads a file.
+#[derive(Clone, Copy)]
+struct Loader {
+    skip_expired_before_ms: Option<i64>,
+    server: Model,
+    has_databases: bool,
 }
 
 fn load_after_header(
     mut reader: RdbReader<'_>,
     bytes: &[u8],
     version: i64,
-    skip_expired_before_ms: Option<i64>,
-    server: Model,
+    loader: Loader,
 ) -> Result<Loaded, RdbError> {
+    let Loader { skip_expired_before_ms, server, has_databases } = loader;
     let mut aux = AuxReader::default();
     let mut keys = BTreeSet::new();
     let mut functions = Functions::default();
@@ -105,7 +130,7 @@ fn load_after_header(
             opcode::RESIZE => drop((reader.length()?, reader.length()?)),
             opcode::SELECT => {
                 let number = reader.length()?;
-                let exists = |number: &u32| *number == 0 || server.has(Change::DatabasesAreCounted);
+                let exists = |number: &u32| *number == 0 || has_databases;
                 let known = u32::try_from(number).ok().filter(exists);
                 database = DatabaseId(known.ok_or_else(|| reader.fault(RdbFault::Database(number)))?);
             }

@@ -27,7 +27,11 @@ const CREATOR: &str = "create";
 
 /// Builds the scenario; `None` if there was an error, which has been reported.
 pub(super) fn scenario(file: &File, name: &str, import: &mut Import<'_>) -> Option<Scenario> {
-    let Some(mut project) = project(file, import).filter(|project| has_nodes(project, import)) else {
+    let found = project(file, import);
+    if let Some(project) = found.as_ref().filter(|project| project.has_only_standalone_servers(import)) {
+        return Some(without_cluster(project, name, import));
+    }
+    let Some(mut project) = found.filter(|project| has_nodes(project, import)) else {
         import.release_errors();
         return None;
     };
@@ -75,6 +79,15 @@ pub(super) fn scenario(file: &File, name: &str, import: &mut Import<'_>) -> Opti
     );
     scenario.until = scenario.until.max(wanted);
     Some(scenario)
+}
+
+/// The scenario of a file that has only standalone servers.
+fn without_cluster(project: &Project<'_>, name: &str, import: &mut Import<'_>) -> Scenario {
+    note_others(project, import);
+    project.note_left_out_scripts(import);
+    let title = project.file.name.clone().unwrap_or_else(|| format!("the server of {}", base_name(name)));
+    import.local_ports = local_ports(project);
+    Scenario { cluster: cluster(project, &[]), ..Scenario::named(&title) }
 }
 
 /// Adds a script of rcsim that creates the cluster, on a terminal of the first node.
@@ -160,15 +173,22 @@ fn no_nodes(project: &Project<'_>, import: &mut Import<'_>) {
             Some(profile) => {
                 error.help(format!("services with a profile are not started: try --profile {profile}"))
             }
-            None => error.help("set cluster-enabled yes"),
+            None => error.help("set cluster-enabled yes, or test a program against it with `rcsim test`"),
         };
     }
 }
 
-/// Notes the servers that run beside the cluster.
+/// Notes the servers beside the cluster that are not simulated.
 fn note_others(project: &Project<'_>, import: &mut Import<'_>) {
-    for other in &project.others {
+    for other in project.others.iter().filter(|other| !project.is_simulated(other)) {
         let place = project.containers[other.container].service.place;
+        if project.has_standalone_servers && other.configured.is_replica {
+            import.note(format!(
+                "the server {} is left out, because a standalone replica is not simulated",
+                other.name
+            ));
+            continue;
+        }
         let why = other.configured.missing.as_ref().map_or(String::new(), |path| {
             format!(
                 ": {path} does not exist, so Docker mounts an empty folder and Redis starts with its defaults"
@@ -243,16 +263,14 @@ fn check_volumes(project: &Project<'_>, import: &mut Import<'_>) {
 
 /// The cluster: nodes with the names, addresses and settings of their services. Common settings are listed once.
 fn cluster(project: &Project<'_>, programs: &[Planned]) -> Cluster {
-    let nodes = &project.nodes;
-    let pairs: Vec<Vec<(String, String)>> = nodes.iter().map(settings).collect();
-    let (first, others) = pairs.split_first().expect("there is a node");
-    let shared: Vec<(String, String)> =
-        first.iter().filter(|pair| others.iter().all(|other| other.contains(pair))).cloned().collect();
+    let nodes = Vec::from_iter(project.simulated_servers());
+    let pairs: Vec<Vec<(String, String)>> = nodes.iter().map(|node| settings(node)).collect();
+    let shared = shared_settings(&pairs, project.nodes.len());
     let (machines, forwards) = (project.machine_addresses(), project.called_forwards());
     let published = project.published_at(&machines, project.ports_towards_nodes());
     let version =
         |node: &ContainerServer| project.containers[node.container].start.version.unwrap_or_default();
-    let common = version(&nodes[0]);
+    let common = version(nodes[0]);
     let mut aliases = Aliases::new(project);
     let mut own = |node: &ContainerServer, pairs: &[(String, String)]| {
         let container = &project.containers[node.container];
@@ -292,17 +310,27 @@ fn cluster(project: &Project<'_>, programs: &[Planned]) -> Cluster {
     }
 }
 
+/// The settings that all servers have. The first `node_count` servers are nodes, and only they count for a setting of
+/// the cluster, so that `--set` can still change it for all.
+fn shared_settings(pairs: &[Vec<(String, String)>], node_count: usize) -> Vec<(String, String)> {
+    let is_shared = |pair: &&(String, String)| {
+        let is_for_nodes = node_count > 0 && pair.0.starts_with("cluster-");
+        let servers = if is_for_nodes { &pairs[..node_count] } else { pairs };
+        servers.iter().all(|server| server.contains(pair))
+    };
+    pairs[0].iter().filter(is_shared).cloned().collect()
+}
+
 /// The ports of the machine's `localhost` that lead to the client port of a node.
 fn local_ports(project: &Project<'_>) -> Vec<(String, PublishedPort)> {
     let port_of = |node: &ContainerServer| node.configured.settings.port;
     let listed = project.ports_towards_nodes().into_iter();
     // A node in the machine's network needs no `ports`.
-    let ports = listed.chain(project.nodes.iter().map(port_of)).collect();
+    let ports = listed.chain(project.simulated_servers().map(port_of)).collect();
     let open = project.published_at(&BTreeSet::from([Ipv4Addr::LOCALHOST.into()]), ports);
     Vec::from_iter(open.into_iter().filter_map(|(namespace, port)| {
         let node = project
-            .nodes
-            .iter()
+            .simulated_servers()
             .find(|it| (project.namespace_of(it), port_of(it)) == (namespace, port.to))?;
         Some((node.name.clone(), PublishedPort { address: Ipv4Addr::UNSPECIFIED.into(), ..port }))
     }))
@@ -336,7 +364,7 @@ impl<'p> Aliases<'p> {
         project.containers.iter().for_each(|it| services[it.namespace].push(it.service));
         let called = project.containers.iter().flat_map(Container::calls).flat_map(|call| call.addresses());
         let called = called.map(|(host, _)| host).collect();
-        let taken = project.nodes.iter().map(|node| node.name.clone()).gather();
+        let taken = project.simulated_servers().map(|node| node.name.clone()).gather();
         Aliases { project, services, links: project.file.links(), called, taken }
     }
 

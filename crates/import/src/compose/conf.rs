@@ -73,6 +73,8 @@ pub(super) struct Configured {
     origin: LiteMap<&'static str, TextRange>,
     /// The file that is mounted and does not exist: Docker makes an empty folder instead, in which Redis reads nothing.
     pub(super) missing: Option<String>,
+    /// Whether it has `replicaof`.
+    pub(super) is_replica: bool,
 }
 
 impl Configured {
@@ -96,8 +98,13 @@ pub(super) fn names_a_file(argv: &[String]) -> bool {
 /// Reads the configuration of a server. After an error, which is reported, the result has the lines that were accepted.
 pub(super) fn configure(at: ServerStart<'_>, import: &mut Import<'_>) -> Configured {
     let (release, version) = (ImageRelease::of(at.image, at.version), at.version.unwrap_or_default());
-    let configured =
-        Configured { settings: Settings::of(version), version, origin: LiteMap::new(), missing: None };
+    let configured = Configured {
+        settings: Settings::of(version),
+        version,
+        origin: LiteMap::new(),
+        missing: None,
+        is_replica: false,
+    };
     let mut start = ConfigStart {
         at,
         release,
@@ -123,6 +130,7 @@ pub(super) fn configure(at: ServerStart<'_>, import: &mut Import<'_>) -> Configu
         _ => arguments,
     };
     start.text(&lines_of_arguments(options), None);
+    start.configured.is_replica = start.replica_of.is_some();
     if let Some((place, line)) = start.replica_of.take().filter(|_| start.configured.settings.cluster_enabled)
     {
         let error = LineError::Refused(Reason::Invalid("replicaof directive not allowed in cluster mode"));
@@ -469,7 +477,7 @@ fn help(line: &str, error: &LineError) -> Option<String> {
 /// Reports settings with which the node would be unreachable or would not start, and notes those without an effect.
 fn judge(configured: &Configured, at: ServerStart<'_>, import: &mut Import<'_>) {
     let settings = &configured.settings;
-    if !settings.cluster_enabled {
+    if !settings.cluster_enabled && !import.has_standalone_servers {
         return;
     }
     let set = |name: &str| configured.origin.contains_key(name);

@@ -50,6 +50,8 @@ pub(super) struct Project<'f> {
     pub(super) nodes: Vec<ContainerServer>,
     /// Servers that are no nodes.
     pub(super) others: Vec<ContainerServer>,
+    /// Whether the `others` are simulated too, as far as that is possible.
+    pub(super) has_standalone_servers: bool,
 }
 
 /// Finds the servers and scripts of all services; `None` if there was an error, which has been reported.
@@ -101,7 +103,14 @@ pub(super) fn project<'f>(file: &'f File, import: &mut Import<'_>) -> Option<Pro
         });
     }
     play_scripts(&mut containers, file, &lines, import);
-    let mut project = Project { file, containers, namespaces, nodes: Vec::new(), others: Vec::new() };
+    let mut project = Project {
+        file,
+        containers,
+        namespaces,
+        nodes: Vec::new(),
+        others: Vec::new(),
+        has_standalone_servers: import.has_standalone_servers,
+    };
     project.configure(&mut names, import);
     Some(project)
 }

@@ -15,6 +15,7 @@
 //! | `script`, `rehearsal`, `trial` | the script of a service, and what it does |
 //! | `container`, `startup`, `clusters` | the containers with their servers; whether these start; the chosen cluster |
 //! | `outsiders`, `absent`, `possible_node` | services and servers outside the chosen cluster, or not simulated |
+//! | `standalone` | the servers without cluster mode that a user's program gets |
 //! | `assumptions` | notes about conditions that the user's machine has to meet |
 //! | `health`, `schedule` | health checks, and the order of `depends_on` |
 //! | `conf`, `modules` | the settings of a server: redis.conf, its includes, the command line, and its modules |
@@ -69,6 +70,7 @@ mod script;
 mod service;
 mod shapes;
 mod spec;
+mod standalone;
 mod startup;
 mod system;
 mod tree;
@@ -134,6 +136,8 @@ pub struct ComposeOptions {
     pub create: bool,
     /// A service of the cluster to simulate, if the file has several; without it, the first cluster.
     pub cluster: Option<String>,
+    /// Whether servers without cluster mode are simulated too, as a user's program may need them.
+    pub has_standalone_servers: bool,
 }
 
 /// The result of an import.
@@ -298,6 +302,7 @@ struct Import<'s> {
     /// Profiles of services that are not started.
     idle_profiles: Vec<String>,
     creates: bool,
+    has_standalone_servers: bool,
     /// A service of the chosen cluster.
     cluster: Option<String>,
     /// The services that were passed over although they may hold a node.
@@ -336,6 +341,7 @@ impl<'s> Import<'s> {
             profiles: options.profiles.clone(),
             idle_profiles: Vec::new(),
             creates: options.create,
+            has_standalone_servers: options.has_standalone_servers,
             cluster: options.cluster.clone(),
             possible_nodes: Vec::new(),
             guesses: Vec::new(),

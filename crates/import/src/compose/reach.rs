@@ -70,7 +70,7 @@ impl Project<'_> {
 
     /// The published ports that may lead to a node. A range can have 65,535 others, and following one means a search.
     pub(super) fn ports_towards_nodes(&self) -> Vec<u16> {
-        let settings = self.nodes.iter().map(|node| &node.configured.settings);
+        let settings = self.simulated_servers().map(|node| &node.configured.settings);
         let of_nodes: BTreeSet<u16> = settings.flat_map(|it| [it.port, it.bus_port()]).gather();
         let listed = self.file.services.iter().flat_map(|service| &service.ports);
         let candidates =

@@ -62,6 +62,11 @@ impl Cluster {
         self.deferred.announce = self.has(Change::RolesAreAnnounced);
     }
 
+    /// Forgets the deferred work, which a server without cluster mode never does.
+    pub(crate) fn drop_deferred_work(&mut self) {
+        self.deferred = Deferred::default();
+    }
+
     /// Runs the deferred work. nodes.conf is saved after the failover steps and before the PONG broadcast.
     #[inline(never)]
     pub(crate) fn run_deferred_before_sleep_work(

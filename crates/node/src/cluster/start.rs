@@ -53,4 +53,10 @@ impl Cluster {
         self.shuffle(cx.chance);
         cx.emit(Event::Started { node: self.me(), fresh });
     }
+
+    /// Takes the place of [`Cluster::start`] in a server without cluster mode, which serves from its first moment.
+    pub(crate) fn start_dormant(&mut self, cx: &mut Context<'_>) {
+        self.state_ok = self.slots.first_unassigned().is_none();
+        cx.emit(Event::Started { node: self.me(), fresh: false });
+    }
 }

@@ -5,6 +5,7 @@
 use rcsim_protocol::served::Served;
 use rcsim_protocol::{Command, Reply};
 
+use super::standalone;
 use crate::command_table::CommandHandler;
 use crate::command_table::flags::Flags;
 use crate::context::Context;
@@ -63,8 +64,13 @@ pub(super) fn call_handler(node: &mut Node, sent: SentCommand<'_>, cx: &mut Cont
         node.server.limit_scripts(room.script);
         node.data.refuse_beyond(room, declaration, command)
     });
+    let own_reply = if node.settings.cluster_enabled {
+        refusal
+    } else {
+        refusal.or_else(|| standalone::reply_instead(declaration, command, node.version()))
+    };
     let reply = match declaration.run {
-        _ if refusal.is_some() => refusal,
+        _ if own_reply.is_some() => own_reply,
         CommandHandler::Data(run) => {
             Some(node.data.execute(run, declaration.flags.any(Flags::READONLY), command, cx.clock))
         }

@@ -13,3 +13,4 @@ pub(crate) mod replication;
 pub(crate) mod scan;
 pub(crate) mod scripts;
 pub(crate) mod shutdown;
+mod standalone;

@@ -2,7 +2,7 @@
 //!
 //! Rules: DV-57.
 
-use rcsim_protocol::{Behaviour, Change, Command, Settings};
+use rcsim_protocol::{Behaviour, Change, Command, Model, Settings};
 
 use crate::data::Data;
 use crate::data::key_events::select_database;
@@ -21,7 +21,17 @@ pub(crate) fn named_databases(command: &Command) -> impl Iterator<Item = (usize,
 
 /// The number of databases that clients can select.
 pub(super) fn database_count(settings: &Settings, behaviour: Behaviour) -> i64 {
-    if behaviour.has(Change::DatabasesAreCounted) { settings.cluster_databases.into() } else { 1 }
+    if can_have_databases(settings, behaviour.version) { configured_databases(settings) } else { 1 }
+}
+
+/// Whether the server knows other databases than the first, which most versions do only without cluster mode (CM-41).
+pub(crate) fn can_have_databases(settings: &Settings, version: Model) -> bool {
+    !settings.cluster_enabled || version.has(Change::DatabasesAreCounted)
+}
+
+/// The number of databases in the setting that applies to the server's mode.
+pub(crate) fn configured_databases(settings: &Settings) -> i64 {
+    if settings.cluster_enabled { settings.cluster_databases.into() } else { settings.databases.into() }
 }
 
 impl Data {

@@ -43,6 +43,9 @@ impl Server {
         parts: &LowerParts<'_>,
         cx: &Context<'_>,
     ) -> Option<Reply> {
+        if !self.settings.cluster_enabled {
+            return None;
+        }
         let (_, first) = keys.clone().next()?;
         let slot = key_slot(first);
         let owner = parts.cluster.owner_of(slot);
@@ -68,6 +71,9 @@ impl Server {
         cluster: &Cluster,
         cx: &Context<'_>,
     ) -> Option<Reply> {
+        if !self.settings.cluster_enabled {
+            return None;
+        }
         if !cluster.is_up() && self.keeps(Rule::DownMeansDown) {
             return Some(Reply::error("CLUSTERDOWN The cluster is down"));
         }
@@ -84,7 +90,7 @@ impl Server {
     /// Returns CLUSTERDOWN if this node sees the cluster as down and the settings do not allow the command then (RD-6).
     pub(super) fn refuse_if_cluster_down(&self, command: CommandTraits, cluster: &Cluster) -> Option<Reply> {
         let down = || Some(Reply::error("CLUSTERDOWN The cluster is down"));
-        if cluster.is_up() || !self.keeps(Rule::DownMeansDown) {
+        if cluster.is_up() || !self.settings.cluster_enabled || !self.keeps(Rule::DownMeansDown) {
             return None;
         }
         if command.is_shard_channel {

@@ -230,11 +230,7 @@ fn each_setting_that_claims_an_effect_is_read() {
     let live = Settings::names().filter(|directive| directive.effect == DirectiveEffect::Live);
     let unread: Vec<&str> =
         live.map(|it| it.name).filter(|name| !is_read(name) && !is_read_elsewhere(name)).collect();
-    assert_eq!(
-        unread,
-        ["cluster-enabled"],
-        "a scenario can set that one only to yes; mark the others as DataPath"
-    );
+    assert!(unread.is_empty(), "mark these as DataPath: {unread:?}");
 }
 
 /// The files of the crate `world`, which gives the settings about durations their effect.

@@ -384,8 +384,8 @@ directives! {
     "hll-sparse-max-bytes" => hll_sparse_max_bytes: i64 = "3000", Bytes(0, I64), AtRunTime, Live,
         "a HyperLogLog that would be longer gets the dense encoding";
 
-    "databases" => databases: i32 = "16", Count(1, I32), AtStart, Outside,
-        "how many databases there are; a cluster uses the first only";
+    "databases" => databases: i32 = "16", Count(1, I32), AtStart, Live,
+        "how many databases a standalone server has; a cluster uses the first only";
     "bind" => bind: String = "* -::*", Text, AtRunTime, Outside,
         "the interfaces to listen on";
     "protected-mode" => protected_mode: bool = "yes", YesNo, AtRunTime, Outside,

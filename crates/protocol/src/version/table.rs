@@ -242,6 +242,8 @@ changes! {
     ClientFiltersAreNegated "DV-95" -      Valkey90 "CLIENT LIST and KILL filter by name, library, flags and more, and take NOT- filters."
     CommandLogs            "DV-95" -       Valkey81 "COMMANDLOG shows slow commands, large requests and large replies."
     SavesAreCancelled      "DV-95" -       Valkey81 "BGSAVE takes CANCEL."
+    ReadonlyNeedsNoCluster "DV-134" -      Valkey81 "A standalone server accepts READONLY and READWRITE."
+    KeyslotNeedsNoCluster  "DV-134" -      Valkey91 "A standalone server answers CLUSTER KEYSLOT."
 
     // Texts and fields of replies.
     TextsAreRevised        "DV-74" Redis74 Valkey81 "Some errors are reworded, and CLUSTER HELP has another order."

@@ -2,7 +2,7 @@
 
 use std::mem::take;
 
-use rcsim_check::{OperationLog, Scope, history, invariants, stale_reads};
+use rcsim_check::{Checks, OperationLog, Scope, history, invariants, stale_reads};
 use rcsim_engine::Engine;
 use rcsim_observe::binaries::{BinaryReport, Unjudged};
 use rcsim_observe::circumstances::Circumstances;
@@ -152,7 +152,11 @@ impl Collected {
         };
         let impact = meter.measure(&measured, judge, world, now_ns);
         let has_replies = !world.binaries().exchanges().is_empty();
-        let applicable = invariants().iter().filter(|it| has_replies || it.scope != Scope::BinaryReplies);
+        let has_cluster = !scenario.cluster.is_absent();
+        let applicable = invariants()
+            .iter()
+            .filter(|it| has_replies || it.scope != Scope::BinaryReplies)
+            .filter(|it| has_cluster || Checks::needs_no_cluster(it));
         let judgement = Judgement::new(judge.unjudged(&view), judge.attributions().to_vec())
             .of_entries(entries)
             .with_best_confirmation(judge.ledger().best_confirmation())

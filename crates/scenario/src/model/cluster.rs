@@ -243,7 +243,7 @@ impl Cluster {
     }
 
     /// The name of the master or replica with this number.
-    fn name_of(&self, index: u32) -> String {
+    pub(super) fn name_of(&self, index: u32) -> String {
         self.names.get(index as usize).cloned().unwrap_or_else(|| format!("n{}", index + 1))
     }
 

@@ -62,6 +62,7 @@ pub(crate) fn scenario(
     timing::check(&entries, &bounds, scenario.nemesis.as_ref(), until, reading.diagnostics);
     if let Some(cluster) = &cluster {
         reading.check_quorum(cluster, &entries);
+        reading.check_standalone_servers(root, cluster);
     }
     (!reading.has_refused).then_some(scenario)
 }

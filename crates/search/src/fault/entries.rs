@@ -41,6 +41,7 @@ impl Fault {
             Fault::BriefCrash => {
                 vec![json!({ "crash": "it", "for": "1s" }), json!({ "failover": "it", "mode": "force" })]
             }
+            Fault::Restart => vec![json!({ "stop": "it", "for": "1s" })],
             Fault::Crash => vec![json!({ "crash": "it", "for": length })],
             Fault::CrashForGood => vec![json!({ "crash": "it" })],
             Fault::Freeze => vec![json!({ "pause": "it", "for": length })],
@@ -84,6 +85,7 @@ impl Fault {
             }
             Action::Crash(Target::It) => Some(Fault::CrashForGood),
             Action::Crash(Target::Terminal(_)) => Some(Fault::Killed),
+            Action::Stop { who: Target::It, .. } => Some(Fault::Restart),
             Action::PowerOff(Target::It) => Some(Fault::Silence),
             Action::Pause { who: Target::It, .. } => Some(Fault::Freeze),
             Action::Pause { who: Target::Terminal(_), .. } => Some(Fault::of_pause(plan, is_after)),

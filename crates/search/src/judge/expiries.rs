@@ -17,7 +17,7 @@ use crate::kinds::Call;
 /// A request that has come after the end of a TTL, once the replies about that key differ from those without faults.
 pub(super) fn expired_key<'a>(record: &Record<'a>) -> Option<Evidence<'a>> {
     let expired = ended_ttls(record);
-    let mut reach = Reach::default();
+    let mut reach = Reach::new(record);
     expired.keys().for_each(|key| reach.add(key));
     let call = reach.first_witness(record, *expired.values().min()?)?;
     let has_ended =

@@ -19,6 +19,8 @@ use crate::kinds::Call;
 /// The keys that a lost write or an expiry has changed.
 #[derive(Default)]
 pub(super) struct Reach {
+    /// Whether a script or a pattern can use keys of any slot, as on a standalone server.
+    crosses_slots: bool,
     /// As text, which is all that a summary has of them.
     keys: BTreeSet<String>,
     slots: BTreeSet<Slot>,
@@ -31,6 +33,15 @@ pub(super) struct Reach {
 }
 
 impl Reach {
+    pub(super) fn new(record: &Record<'_>) -> Reach {
+        Reach { crosses_slots: record.run.scenario.cluster.is_absent(), ..Reach::default() }
+    }
+
+    /// The slot of all keys that a call can use; `None` if that may be any.
+    fn slot_of(&self, call: &Call<'_>) -> Option<Slot> {
+        if self.crosses_slots { None } else { slot_of(call) }
+    }
+
     pub(super) fn add(&mut self, key: &[u8]) {
         self.keys.insert(String::from_utf8_lossy(key).into_owned());
         self.slots.insert(key_slot(key));
@@ -56,8 +67,8 @@ impl Reach {
     fn affects(&self, call: &Call<'_>) -> bool {
         let may_use_them = call.reads_all_keys()
             || self.has_key_of(call)
-            || [None, slot_of(call)].iter().any(|slot| self.open_slots.contains(slot))
-            || has_unnamed_keys(call) && slot_of(call).is_none_or(|slot| self.slots.contains(&slot));
+            || [None, self.slot_of(call)].iter().any(|slot| self.open_slots.contains(slot))
+            || has_unnamed_keys(call) && self.slot_of(call).is_none_or(|slot| self.slots.contains(&slot));
         may_use_them && has_reached_data(call)
     }
 
@@ -65,7 +76,7 @@ impl Reach {
         call.keys().for_each(|key| self.add(key));
         // Of a write that is marked as lost, the summary has all keys.
         if has_unnamed_keys(call) && !call.request.is_lost {
-            self.open_slots.insert(slot_of(call));
+            self.open_slots.insert(self.slot_of(call));
         }
         self.written_ns.extend(call.request.ended_ns);
     }
@@ -97,7 +108,7 @@ pub(super) fn missed_write<'a>(record: &Record<'a>) -> Option<Evidence<'a>> {
 /// Redis may lose an acknowledged write only if its master is replaced.
 fn lost_keys(record: &Record<'_>) -> Reach {
     let summary = &record.run.summary;
-    let mut reach = Reach::default();
+    let mut reach = Reach::new(record);
     if record.is_node_down() || record.has(Fault::Failover) || record.has(Fault::NewAddresses) {
         for (key, ns) in &record.run.lost_writes {
             reach.add(key);

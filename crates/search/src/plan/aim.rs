@@ -119,6 +119,8 @@ impl<'a> Surroundings<'a> {
             Fault::SlotHalfMoved | Fault::SlotMoved => masters > 1 && call.keys().next().is_some(),
             Fault::Failover => has_replica || node.master.is_some(),
             Fault::BriefCrash => has_replica && masters > 2,
+            Fault::Restart => self.limits.is_standalone(),
+            Fault::Crash if self.limits.is_standalone() => true,
             Fault::Crash | Fault::CrashForGood | Fault::Silence => {
                 has_replica && masters > 2 || node.master.is_some()
             }

@@ -2,7 +2,7 @@
 
 use rcsim_observe::Summary;
 use rcsim_protocol::phrases::with_commas;
-use rcsim_scenario::{NodeOverride, Scenario, Span};
+use rcsim_scenario::{NodeOverride, Scenario, Span, StandaloneRole};
 
 use super::{Abilities, Backend, has_replica, masters};
 use crate::fault::Fault;
@@ -52,6 +52,11 @@ impl<'a> Limits<'a> {
         self.abilities.backend != Backend::RealTime
     }
 
+    /// Whether the applications run against one server without cluster mode.
+    pub(super) fn is_standalone(&self) -> bool {
+        self.base.cluster.is_absent()
+    }
+
     /// Why a fault is impossible whatever the request is; `None` if it is possible.
     pub(super) fn obstacle(&self, fault: Fault) -> Option<&'static str> {
         let backend = self.abilities.backend;
@@ -81,13 +86,19 @@ impl<'a> Limits<'a> {
     pub(super) fn not_tried(&self) -> Vec<String> {
         let applications = self.calm.judgement().applications();
         let mut all = self.abilities.not_tried.clone();
-        if self.lacks_replica() || masters(self.calm).count() < 3 {
+        if self.is_standalone() {
+            all.push("Sentinel, replicas, a server that never comes back".to_owned());
+        } else if self.lacks_replica() || masters(self.calm).count() < 3 {
             all.push("the death of a master that no replica can replace".to_owned());
+        }
+        let beside = servers_beside(self.base);
+        if !beside.is_empty() {
+            all.push(format!("faults of the standalone {}", beside.join(", ")));
         }
         for (fault, is_relevant, name) in [
             (Fault::MemoryFull, true, "full memory"),
-            (Fault::Silence, true, "a silent host"),
-            (Fault::NewAddresses, true, "new addresses"),
+            (Fault::Silence, !self.is_standalone(), "a silent host"),
+            (Fault::NewAddresses, !self.is_standalone(), "new addresses"),
             (Fault::ReplicaLoading, self.reads_from_replicas, "a loading replica"),
             (Fault::MessageMissed, self.first_subscription_ns.is_some(), "a missed message"),
         ] {
@@ -126,13 +137,22 @@ impl<'a> Limits<'a> {
 
     fn has_setting(&self, is_meant: &dyn Fn(&str, &str) -> bool) -> bool {
         let cluster = &self.base.cluster;
-        let mut settings = cluster.settings.iter().chain(cluster.nodes.iter().flat_map(|it| &it.settings));
+        let beside = servers_beside(self.base);
+        let nodes = cluster.nodes.iter().filter(|node| !beside.contains(&node.name));
+        let mut settings = cluster.settings.iter().chain(nodes.flat_map(|it| &it.settings));
         settings.any(|(name, value)| is_meant(name, value))
     }
 }
 
+/// The names of the standalone servers that only serve. The record has none of their requests.
+pub fn servers_beside(scenario: &Scenario) -> Vec<String> {
+    let mut names = scenario.node_names();
+    names.retain(|name| scenario.cluster.standalone_role(name) == Some(StandaloneRole::Beside));
+    names
+}
+
 /// The harm that the record of a search cannot show.
-pub(super) fn not_judged(calm: &Summary, backend: Backend) -> Vec<String> {
+pub(super) fn not_judged(base: &Scenario, calm: &Summary, backend: Backend) -> Vec<String> {
     let data = "keys that lose their TTL, and writes that run twice in a run that passes";
     let has_overflowed =
         calm.judgement().applications().iter().any(|it| it.requests.changes().all().is_none());
@@ -141,6 +161,10 @@ pub(super) fn not_judged(calm: &Summary, backend: Backend) -> Vec<String> {
         all.push(format!("{data}, because a server binary does not show its data"));
     } else if has_overflowed {
         all.push(format!("{data}, because the command changes more keys than rcsim follows"));
+    }
+    let beside = servers_beside(base);
+    if !beside.is_empty() {
+        all.push(format!("what the program does on the standalone {}", beside.join(", ")));
     }
     if backend == Backend::RealTime {
         let reason = "because real ports show no refused connections";

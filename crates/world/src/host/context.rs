@@ -95,7 +95,9 @@ impl HostContext<'_> {
     pub(super) fn listen(&mut self) {
         let ports = self.io.addresses.ports(self.place());
         self.set_listening(ports.client, true);
-        self.set_listening(ports.bus, true);
+        if self.io.directory.standalone_role(self.place()).is_none() {
+            self.set_listening(ports.bus, true);
+        }
     }
 
     /// Opens or closes a listening port.

@@ -6,6 +6,7 @@
 use rcsim_devices::HostIx;
 use rcsim_node::StackStore;
 use rcsim_observe::Place;
+use rcsim_scenario::StandaloneRole;
 
 use super::StreamId;
 use crate::event::{ClientIx, TerminalIx};
@@ -45,6 +46,8 @@ pub(crate) struct Directory {
     spare_count: u32,
     /// The nodes that have left the cluster for good.
     removed: Vec<Place>,
+    /// The nodes without cluster mode.
+    standalone_servers: Vec<(Place, StandaloneRole)>,
     /// The terminals that are driven by code outside the simulation.
     external_clients: Vec<HostIx>,
     /// The terminal whose connections mirror real sockets, and the store for the stacks of its clients' Lua scripts.
@@ -100,6 +103,21 @@ impl Directory {
 
     pub(crate) fn is_removed(&self, place: Place) -> bool {
         self.removed.contains(&place)
+    }
+
+    pub(crate) fn mark_as_standalone(&mut self, place: Place, role: StandaloneRole) {
+        self.standalone_servers.push((place, role));
+    }
+
+    /// `None` for a node with cluster mode.
+    pub(crate) fn standalone_role(&self, place: Place) -> Option<StandaloneRole> {
+        self.standalone_servers.iter().find(|(it, _)| *it == place).map(|(_, role)| *role)
+    }
+
+    /// Whether a node is a standalone server that only serves. Its keys may have the names of the cluster's, so its
+    /// requests and writes stay out of the records, and a fault reaches it only by its name.
+    pub(crate) fn only_serves(&self, place: Place) -> bool {
+        self.standalone_role(place) == Some(StandaloneRole::Beside)
     }
 
     pub(crate) fn name(&self, host: HostIx) -> &str {

@@ -88,6 +88,10 @@ impl Binaries {
     /// has, which for a binary is the version closest to its release.
     pub(crate) fn select_server(&mut self, place: Place, version: Version, scenario: &Scenario) -> Version {
         let Some(node) = self.nodes.get_mut(place.index()) else { return version };
+        // A server without cluster mode always runs the model.
+        if scenario.cluster.standalone_role(&node.name).is_some() {
+            return version;
+        }
         let binary = self.servers.binary_for(&node.name, version).cloned();
         let previous_binary = std::mem::replace(&mut node.binary, binary.clone());
         let is_upgrade = node.named_version.replace(version).is_some_and(|previous| previous != version);

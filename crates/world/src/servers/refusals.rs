@@ -1,7 +1,7 @@
 //! The scenarios that cannot run with the chosen binaries.
 
 use rcsim_protocol::{Settings, SharedSort, Version};
-use rcsim_scenario::{Action, Scenario};
+use rcsim_scenario::{Action, Scenario, StandaloneRole};
 
 use super::configuration::settings_of_node;
 use super::{ServerError, Servers};
@@ -35,8 +35,18 @@ pub(super) fn check_model_is_not_needed(servers: &Servers, scenario: &Scenario) 
     let upgrades = upgrade_versions(scenario);
     for node in scenario.node_names() {
         let mut versions = upgrades.iter().copied().chain([initial_version(scenario, &node)]);
-        if versions.any(|version| servers.binary_for(&node, version).is_some()) {
-            check_node(scenario, &node)?;
+        if !versions.any(|version| servers.binary_for(&node, version).is_some()) {
+            continue;
+        }
+        let is_named = servers.for_nodes.iter().any(|(name, _)| **name == *node);
+        match scenario.cluster.standalone_role(&node) {
+            None => check_node(scenario, &node)?,
+            Some(StandaloneRole::Beside) if !is_named => {}
+            Some(_) => {
+                return Err(ServerError::Refused(format!(
+                    "{node} is a standalone server, which only the model simulates: leave out its server binary"
+                )));
+            }
         }
     }
     Ok(())

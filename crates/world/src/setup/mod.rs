@@ -82,6 +82,9 @@ fn add_node_host(name: &str, start_ms: i64, hosts: &mut Hosts, io: &mut Io) {
     let host = io.add_node_host(name, spec.address);
     spec.published.iter().for_each(|port| io.addresses.publish_port(host, port));
     let cluster = &io.scenario.cluster;
+    if let Some(role) = cluster.standalone_role(name) {
+        io.directory.mark_as_standalone(place, role);
+    }
     let binary = io.binaries.binary_of(place);
     let version = binary.map_or(cluster.model_of(name), |binary| closest_version(&**binary).into());
     let lines = cluster.settings.iter().chain(&spec.settings);

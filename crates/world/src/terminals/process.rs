@@ -289,7 +289,8 @@ fn node_addresses(io: &Io) -> Vec<String> {
     let members = members.filter(|it| it.role != MemberRole::Bare || !io.scenario.cluster.formed);
     let address =
         |place| format!("{}:{}", io.directory.name(host_of(place)), io.addresses.ports(place).client);
-    members.filter_map(|member| io.directory.find_node(&member.name)).map(address).collect()
+    let places = members.filter_map(|member| io.directory.find_node(&member.name));
+    places.filter(|place| !io.directory.only_serves(*place)).map(address).collect()
 }
 
 fn take_note(note: Note, application: &mut Application) {

@@ -90,6 +90,7 @@ impl<'a> At<'a> {
                 Process::Down => "down",
                 Process::Off => "off",
                 Process::Paused => "paused",
+                Process::Running if self.io.directory.standalone_role(place).is_some() => "standalone",
                 Process::Running if node.is_some_and(is_master) => "master",
                 Process::Running => "replica",
             },

@@ -84,12 +84,20 @@ impl Members<'_> {
                 pick_one(&nodes)
             }
             Target::Expendable(nodes) => self.pick_nodes_safe_to_lose(&resolve(nodes)),
-            Target::One => pick_one(&self.live_nodes(|_| true)),
+            Target::One => {
+                let mut nodes = self.live_nodes(|_| true);
+                nodes.retain(|node| !directory.only_serves(Place(node.0)));
+                pick_one(&nodes)
+            }
             Target::Minority => self.pick_random_masters(run, |masters| masters.saturating_sub(1) / 2),
             Target::Majority => self.pick_random_masters(run, |masters| masters / 2 + 1),
             Target::Masters => self.live_masters(),
             Target::Replicas => self.live_replicas(),
-            Target::All => directory.places().filter(|it| !directory.is_removed(*it)).map(host_of).collect(),
+            Target::All => {
+                let is_member =
+                    |place: &Place| !directory.is_removed(*place) && !directory.only_serves(*place);
+                directory.places().filter(is_member).map(host_of).collect()
+            }
             Target::Rest => Vec::new(),
             Target::It => Vec::from_iter(run.trigger_host),
         }

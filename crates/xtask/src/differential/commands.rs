@@ -6,6 +6,7 @@ use clap::ValueEnum;
 use rcsim_engine::{Stream, Streams};
 use rcsim_protocol::{Command, Version};
 
+use super::coverage::STANDALONE_NOT_SENT;
 use super::forms;
 
 /// How many clients there are.
@@ -164,6 +165,15 @@ pub(super) struct Sequence {
 }
 
 impl Sequence {
+    /// Leaves out the commands that rcsim does not simulate on a standalone server.
+    pub(super) fn leave_cluster_mode(&mut self) {
+        let is_left_out = |form: &str| {
+            let name = form.split(' ').next().unwrap_or_default();
+            STANDALONE_NOT_SENT.iter().any(|(other, _)| name.eq_ignore_ascii_case(other))
+        };
+        self.groups.iter_mut().for_each(|group| group.retain(|form| !is_left_out(form)));
+    }
+
     pub(super) fn new(streams: &Streams, version: Version, topic: Option<Topic>) -> Sequence {
         let lines = |text: &'static str| text.lines().filter(|line| !line.is_empty()).collect::<Vec<_>>();
         let mut groups: [Vec<&str>; 6] = [

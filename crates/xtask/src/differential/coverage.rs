@@ -16,6 +16,10 @@ pub(super) const LATER_NOT_SENT: &[(&str, &str)] = &[
     ("hotkeys|help", "its text has rcsim's own wording"),
 ];
 
+/// The same for a server without cluster mode.
+pub(super) const STANDALONE_NOT_SENT: &[(&str, &str)] =
+    &[("failover", "a standalone server has no replica in rcsim"), ("swapdb", "it is not simulated")];
+
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeSet;

@@ -32,9 +32,11 @@ const QUIT_PATIENCE: Duration = Duration::from_secs(3);
 /// The program of a real server.
 #[derive(Clone, Debug)]
 pub(super) struct ServerProgram {
-    path: PathBuf,
+    pub(super) path: PathBuf,
     /// The profile that the simulated node has to have.
     pub(super) version: Version,
+    /// Whether both run without cluster mode.
+    pub(super) is_standalone: bool,
 }
 
 impl ServerProgram {
@@ -44,7 +46,9 @@ impl ServerProgram {
         let output = output.map_err(|error| format!("{} cannot be started: {error}", path.display()))?;
         let text = String::from_utf8_lossy(&output.stdout);
         match PROFILES.iter().find(|(version, _)| text.starts_with(version)) {
-            Some((_, version)) => Ok(ServerProgram { path: path.to_owned(), version: *version }),
+            Some((_, version)) => {
+                Ok(ServerProgram { path: path.to_owned(), version: *version, is_standalone: false })
+            }
             None => {
                 let known: Vec<&str> = PROFILES.iter().map(|(version, _)| version.trim()).collect();
                 let text = text.trim();
@@ -60,6 +64,10 @@ pub(super) fn start_master(program: &ServerProgram) -> Result<RealServer, String
     let (bus_port, databases) = ((port + BUS_OFFSET).to_string(), super::DATABASES.to_string());
     let mut options = vec!["--appendonly", "no", "--repl-diskless-sync-delay", "0"];
     options.extend(["--enable-debug-command", "yes", "--cluster-port", &bus_port]);
+    if program.is_standalone {
+        options.extend(["--cluster-enabled", "no"]);
+        return RealServer::node(&program.path, port, &options);
+    }
     if program.version.has(rcsim_protocol::Change::DatabasesAreCounted) {
         options.extend(["--cluster-databases", &databases]);
     }

@@ -1,6 +1,6 @@
 //! The simulated node without a world: this module answers its effects. Its disk never fails.
 //!
-//! It is a master with all slots, and the only node of its cluster.
+//! It is a master with all slots, and the only node of its cluster, or it has no cluster mode.
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
@@ -10,8 +10,8 @@ use rcsim_node::boot::FormedMember;
 use rcsim_node::exchange::{ExchangeFailure, ExchangeStage, Exchanged};
 use rcsim_node::replication::Feed;
 use rcsim_node::{
-    Chance, ClientInput, ClientOutput, ConnectionId, Context, DiskAnswer, Effect, Effects, Formed, Input,
-    LongRunning, MasterInput, Node,
+    Boot, Chance, ClientInput, ClientOutput, ConnectionId, Context, DiskAnswer, Effect, Effects, Files,
+    Formed, Input, LongRunning, MasterInput, Node, Standalone,
 };
 use rcsim_observe::reason::ExitCause;
 use rcsim_protocol::resp::RespVersion;
@@ -20,7 +20,10 @@ use rcsim_protocol::{
     Settings, Slot, SlotSet, Version,
 };
 
+use super::real::ServerProgram;
+
 const LOCALHOST: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
+const PORT: u16 = 6379;
 const TICK_MS: i64 = 100;
 
 /// The random numbers of the node.
@@ -55,46 +58,15 @@ pub(super) struct Simulated {
 }
 
 impl Simulated {
-    pub(super) fn new(version: Version, now_ms: i64) -> Simulated {
+    pub(super) fn new(program: &ServerProgram, now_ms: i64) -> Simulated {
         let mut registry = Registry::new();
-        let me = registry.node(NodeId::from_random([7; 3]));
-        let address = NodeAddress::new(LOCALHOST, 6379);
-        let all = SlotSet::range(Slot::new(0).expect("a slot"), Slot::new(16383).expect("a slot"));
-        let member = FormedMember {
-            id: me,
-            address,
-            master: None,
-            names: None,
-            version: version.into(),
-            shard: NodeId::from_random([8; 3]),
-            config_epoch: Epoch(0),
-            slots: all,
-            pong_age_ms: 0,
+        let mut dice = SeededDice(Streams::new(1).stream("node", &[]));
+        let mut effects = Effects::new();
+        let cx = &mut Context::new(now_ms, &mut registry, &mut dice, &mut effects);
+        let node = match program.is_standalone {
+            true => standalone_server(program.version, cx),
+            false => master_with_all_slots(program.version, cx),
         };
-        let process = LongRunning {
-            behaviour: Behaviour { version: version.into(), ..Behaviour::default() },
-            settings: Settings {
-                cluster_enabled: true,
-                cluster_databases: if version.has(rcsim_protocol::Change::DatabasesAreCounted) {
-                    super::DATABASES
-                } else {
-                    1
-                },
-                save: Vec::new(),
-                repl_diskless_sync_delay: 0,
-                enable_debug_command: Allowance::Yes,
-                ..Settings::of(version)
-            },
-            port: address.port,
-            cport: address.cport,
-            offset: Offset(0),
-            replication_id: ReplicationId([7; 5]),
-        };
-        let formed = Formed { process, me, table: vec![member].into(), current_epoch: Epoch(0) };
-        let (mut dice, mut effects) = (SeededDice(Streams::new(1).stream("node", &[])), Effects::new());
-        let (registry_lent, chance) = (&mut registry, &mut dice);
-        let mut out = Context::new(now_ms, registry_lent, chance, &mut effects);
-        let node = Node::formed(formed, &mut out);
         Simulated {
             node,
             registry,
@@ -214,6 +186,56 @@ impl Simulated {
         }
         None
     }
+}
+
+fn settings_of(version: Version) -> Settings {
+    Settings {
+        save: Vec::new(),
+        repl_diskless_sync_delay: 0,
+        enable_debug_command: Allowance::Yes,
+        ..Settings::of(version)
+    }
+}
+
+fn master_with_all_slots(version: Version, cx: &mut Context<'_>) -> Node {
+    let me = cx.registry.node(NodeId::from_random([7; 3]));
+    let address = NodeAddress::new(LOCALHOST, PORT);
+    let member = FormedMember {
+        id: me,
+        address,
+        master: None,
+        names: None,
+        version: version.into(),
+        shard: NodeId::from_random([8; 3]),
+        config_epoch: Epoch(0),
+        slots: SlotSet::range(Slot::FIRST, Slot::LAST),
+        pong_age_ms: 0,
+    };
+    let has_databases = version.has(rcsim_protocol::Change::DatabasesAreCounted);
+    let cluster_databases = if has_databases { super::DATABASES } else { 1 };
+    let process = LongRunning {
+        behaviour: Behaviour { version: version.into(), ..Behaviour::default() },
+        settings: Settings { cluster_databases, ..settings_of(version) },
+        port: address.port,
+        cport: address.cport,
+        offset: Offset(0),
+        replication_id: ReplicationId([7; 5]),
+    };
+    Node::formed(Formed { process, me, table: vec![member].into(), current_epoch: Epoch(0) }, cx)
+}
+
+fn standalone_server(version: Version, cx: &mut Context<'_>) -> Node {
+    let boot = Boot {
+        settings: settings_of(version),
+        port: PORT,
+        cport: 0,
+        config: None,
+        files: Files::default(),
+        key_clock_ms: None,
+        behaviour: Behaviour { version: version.into(), ..Behaviour::default() },
+    };
+    // Without slots, a command that still asks the cluster would get CLUSTERDOWN.
+    Node::boot_standalone(boot, Standalone { id: NodeId::from_random([7; 3]), has_all_slots: false }, cx)
 }
 
 /// The version in a reply to HELLO.

@@ -5,7 +5,7 @@
 use rcsim_protocol::{Change, Command, Reply};
 
 use super::KeyContext;
-use crate::data::databases::database_count;
+use crate::data::databases::{can_have_databases, database_count};
 use crate::data::execution::Flush;
 use crate::data::keyspace::{DatabaseId, KeyChange, KeyEntry};
 use crate::text::arguments::{
@@ -88,7 +88,7 @@ pub(crate) fn copy(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
         index += 1;
     }
     let elsewhere = target != cx.keyspace.id();
-    if elsewhere && !cx.behaviour.has(Change::DatabasesAreCounted) {
+    if elsewhere && !can_have_databases(cx.settings, cx.behaviour.version) {
         return Err(Reply::err("Copying to another database is not allowed in cluster mode"));
     }
     let (source, destination) = (word(command, 1), word(command, 2));
@@ -120,7 +120,7 @@ pub(crate) fn copy(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
 
 /// `MOVE key db`
 pub(crate) fn move_command(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
-    if !cx.behaviour.has(Change::DatabasesAreCounted) {
+    if !can_have_databases(cx.settings, cx.behaviour.version) {
         return Err(Reply::err("MOVE is not allowed in cluster mode"));
     }
     let target = DatabaseId::among(required_int(command, 2)?, database_count(cx.settings, cx.behaviour))

@@ -148,9 +148,10 @@ fn parse_sort_options<'a>(
 
 /// Checks that the keys which a BY or GET pattern names are in the slot of `key`, and that the client may read them.
 fn check_pattern(cx: &KeyContext<'_>, option: &str, pattern: &[u8], key: &[u8]) -> Result<(), Reply> {
+    let is_clustered = cx.settings.cluster_enabled;
     let reason = match () {
-        () if !cx.behaviour.has(Change::SortPatternsStayInSlot) => "in Cluster mode",
-        () if pattern != ELEMENT && pattern_slot(pattern) != Some(key_slot(key)) => {
+        () if is_clustered && !cx.behaviour.has(Change::SortPatternsStayInSlot) => "in Cluster mode",
+        () if is_clustered && pattern != ELEMENT && pattern_slot(pattern) != Some(key_slot(key)) => {
             "in Cluster mode when keys formed by the pattern may be in different slots"
         }
         () if !cx.may_read_all_keys() => "due to insufficient ACL permissions",

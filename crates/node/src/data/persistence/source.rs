@@ -12,6 +12,7 @@ use super::damage::DataDamage;
 use super::files::{FileNames, FileSet};
 use super::replay::{ReplayedFile, parse_aof};
 use crate::command_table::CommandTable;
+use crate::data::databases::configured_databases;
 use crate::data::keyspace::Functions;
 use crate::data::rdb::{self, Loaded, LoadedKey};
 use crate::effect::Work;
@@ -84,8 +85,9 @@ fn load_rdb(
     settings: &Settings,
     server: Model,
 ) -> Result<Loaded, DataDamage> {
-    let loaded = rdb::load(bytes, skip_expired_before_ms, server);
-    loaded.and_then(|loaded| loaded.within(settings.cluster_databases.into())).map_err(DataDamage::Snapshot)
+    let load = if settings.cluster_enabled { rdb::load } else { rdb::load_standalone };
+    let loaded = load(bytes, skip_expired_before_ms, server);
+    loaded.and_then(|loaded| loaded.within(configured_databases(settings))).map_err(DataDamage::Snapshot)
 }
 
 /// Parses one AOF file, which may start with an RDB preamble. Expired keys of the preamble are kept (RB-6).

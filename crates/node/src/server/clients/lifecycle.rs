@@ -27,7 +27,9 @@ impl Server {
     ) {
         if self.clients.len() as u64 + count_bus_connections(cluster) >= self.settings.maxclients.into() {
             self.stats.rejected_connections += 1;
-            let error = Reply::err("max number of clients + cluster connections reached");
+            let counted =
+                if self.settings.cluster_enabled { "clients + cluster connections" } else { "clients" };
+            let error = Reply::err(format_args!("max number of {counted} reached"));
             cx.effects.post(Effect::Client(connection, ClientOutput::Reply(error)));
             return cx.effects.post(Effect::Client(connection, ClientOutput::Close));
         }

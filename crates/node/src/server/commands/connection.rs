@@ -8,6 +8,7 @@ use std::net::IpAddr;
 use rcsim_protocol::{Change, Command, Reply};
 
 use crate::data::Data;
+use crate::data::databases::{can_have_databases, configured_databases};
 use crate::data::keyspace::DatabaseId;
 use crate::input::ConnectionId;
 use crate::server::Server;
@@ -50,7 +51,9 @@ impl Server {
         }
         Some(match required_integer(command, 1).map(i32::try_from) {
             Err(error) => error,
-            Ok(Ok(_)) if self.has(Change::DatabasesAreCounted) => Reply::err("DB index is out of range"),
+            Ok(Ok(_)) if can_have_databases(&self.settings, self.version()) => {
+                Reply::err("DB index is out of range")
+            }
             Ok(Ok(_)) => Reply::err("SELECT is not allowed in cluster mode"),
             Ok(Err(_)) => Reply::err(format_args!(
                 "value is out of range, value must between {} and {}",
@@ -60,10 +63,15 @@ impl Server {
         })
     }
 
+    /// The server's mode, as HELLO and INFO show it.
+    pub(super) fn mode_name(&self) -> &'static str {
+        if self.settings.cluster_enabled { "cluster" } else { "standalone" }
+    }
+
     /// A selected database, as the ACL needs to know it.
     #[inline]
     pub(in crate::server) fn selection(&self, database: DatabaseId) -> Selection {
-        Selection { database, count: self.settings.cluster_databases.into() }
+        Selection { database, count: configured_databases(&self.settings) }
     }
 
     pub(crate) fn readonly_command(&mut self, connection: ConnectionId) -> Option<Reply> {

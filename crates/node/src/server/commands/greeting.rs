@@ -101,7 +101,7 @@ impl Server {
             ("version", Reply::bulk(self.version().numbers().0)),
             ("proto", Reply::Integer(protocol)),
             ("id", Reply::Integer(id)),
-            ("mode", Reply::bulk("cluster")),
+            ("mode", Reply::bulk(self.mode_name())),
             ("role", Reply::bulk(role)),
             ("modules", Reply::Array(Vec::new())),
         ];

@@ -74,8 +74,12 @@ const SECTIONS: &[Section] = &[
     optional_section("Commandstats", |server, _| server.format_command_stats_section()),
     default_section("Errorstats", |server, _| server.format_error_stats_section()),
     optional_section("Latencystats", |server, _| server.format_latency_stats_section()),
-    default_section("Cluster", |_, _| "cluster_enabled:1\r\n".to_owned()),
-    optional_section(CLUSTER_INFO, |_, sources| sources.cluster.format_info(0)),
+    default_section("Cluster", |server, _| {
+        format_fields(&[("cluster_enabled", &u8::from(server.settings.cluster_enabled))])
+    }),
+    optional_section(CLUSTER_INFO, |server, sources| {
+        if server.settings.cluster_enabled { sources.cluster.format_info(0) } else { String::new() }
+    }),
     default_section("Keyspace", |server, sources| {
         server.format_keyspace_section(sources.data, sources.clock)
     }),

@@ -102,7 +102,7 @@ impl Server {
         cx: &Context<'_>,
     ) -> Result<RunningScript, Reply> {
         let only_reads = arguments.command.name().to_ascii_lowercase().ends_with(b"_ro");
-        if let Some(refusal) = flags.refuse_call(only_reads) {
+        if let Some(refusal) = flags.refuse_call(only_reads, &self.settings) {
             return Err(refusal);
         }
         self.note_script_keys(arguments.keys());
@@ -116,7 +116,7 @@ impl Server {
             code,
             arguments,
             only_reads: only_reads || flags.no_writes(),
-            requires_single_slot: flags.requires_single_slot(),
+            requires_single_slot: flags.requires_single_slot() && self.settings.cluster_enabled,
             slot,
             lacks_memory: data.exceeds_maxmemory() && !flags.allow_oom(),
             has_written: false,

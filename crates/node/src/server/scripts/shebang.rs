@@ -1,6 +1,7 @@
 //! The shebang line of a script, such as `#!lua flags=no-writes,allow-stale`. A function declares the same flags when
 //! it is registered.
 
+use rcsim_protocol::Settings;
 use rcsim_protocol::{Change, Model, Reply};
 
 use crate::command_table::flags::Flags;
@@ -96,8 +97,8 @@ impl Shebang {
     }
 
     /// Returns an error if the flags forbid the call: `no-cluster`, or a writing script under an `_RO` command.
-    pub(super) fn refuse_call(self, only_reads: bool) -> Option<Reply> {
-        if self.no_cluster {
+    pub(super) fn refuse_call(self, only_reads: bool, settings: &Settings) -> Option<Reply> {
+        if self.no_cluster && settings.cluster_enabled {
             return Some(Reply::err("Can not run script on cluster, 'no-cluster' flag is set."));
         }
         let lies = self.is_declared && only_reads && !self.no_writes;

@@ -7,16 +7,16 @@ use std::sync::Arc;
 use litemap::LiteMap;
 use rcsim_devices::{ConnId, Disk, End};
 use rcsim_engine::{Nanos, Span};
-use rcsim_node::{Boot, ConfigFileAccess, Context, LongRunning, Node};
-use rcsim_observe::Event;
+use rcsim_node::{Boot, ConfigFileAccess, Context, LongRunning, Node, Standalone};
+use rcsim_observe::{Event, Place};
 use rcsim_protocol::{Model, NodeId, NodeIx, Offset, ReplicationId};
-use rcsim_scenario::ConfigFile;
+use rcsim_scenario::{ConfigFile, StandaloneRole};
 
 use super::{EventLoop, Hold, ModelProcess, Sockets};
 use crate::event::Wakeup;
 use crate::host::HostContext;
 use crate::host::machine::ProcessState;
-use crate::io::SocketUse;
+use crate::io::{Io, SocketUse, host_of};
 
 /// The replication offset of a cluster that already exists at time 0: twenty replication PINGs (RP-3).
 pub(crate) const INITIAL_OFFSET: Offset = Offset(280);
@@ -26,7 +26,8 @@ const FIRST_CRON_DELAY: Span = Span::from_millis(1);
 impl ModelProcess {
     /// Boots a node from the host's disk. Returns `None` if the process exits while booting.
     pub(in crate::host) fn boot(cx: &mut HostContext<'_>) -> Option<Box<ModelProcess>> {
-        if cx.machine.settings.port_conflict().is_some() {
+        let standalone = standalone_identity(cx.place(), cx.io);
+        if standalone.is_none() && cx.machine.settings.port_conflict().is_some() {
             cx.record(None, Event::Exited { why: rcsim_observe::reason::ExitCause::UnusablePort });
             return None;
         }
@@ -43,7 +44,11 @@ impl ModelProcess {
         let mut effects = std::mem::take(&mut cx.io.effects);
         let (now_ms, registry) = (machine.clock.wall_ms(now), &mut cx.io.registry);
         let out = &mut Context::new(now_ms, registry, &mut machine.random, &mut effects);
-        let mut process = match Node::boot(boot, out) {
+        let booted = match standalone {
+            Some(standalone) => Ok(Node::boot_standalone(boot, standalone, out)),
+            None => Node::boot(boot, out),
+        };
+        let mut process = match booted {
             Ok(node) => ModelProcess::start(node, cx),
             Err(error) => {
                 cx.record(None, Event::Exited { why: error.cause() });
@@ -170,6 +175,14 @@ impl ModelProcess {
     pub(crate) fn set_master_link_downtime(&mut self, master: SocketAddr, seconds: i64) {
         self.node.boot_with_master_link_down(master, seconds);
     }
+}
+
+/// How a server without cluster mode appears in the records; `None` for a node with it.
+fn standalone_identity(place: Place, io: &Io) -> Option<Standalone> {
+    let role = io.directory.standalone_role(place)?;
+    let mut stream = io.streams.stream("standalone id", &[io.directory.name(host_of(place))]);
+    let id = NodeId::from_random([stream.next_u64(), stream.next_u64(), stream.next_u64()]);
+    Some(Standalone { id, has_all_slots: role == StandaloneRole::Alone })
 }
 
 #[cfg(test)]

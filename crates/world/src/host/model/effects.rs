@@ -270,6 +270,9 @@ impl ModelProcess {
 
     /// Adds a write of a real client, an operator or a program to the journal. Nodes report none of simulated clients.
     fn record_key_write(&self, client: ConnectionId, written: WrittenKey, cx: &mut HostContext<'_>) {
+        if cx.io.directory.only_serves(cx.place()) {
+            return;
+        }
         if let Some(&conn) = self.sockets.clients.get(&client) {
             let now_ns = cx.now().0;
             cx.io.requests.note_change(conn, &written, now_ns);

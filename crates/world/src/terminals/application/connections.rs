@@ -31,7 +31,9 @@ impl Application {
         let conn = route.map(|to| cx.io.connect(self.host, to, SocketUse::Application(id), cx.schedule));
         let node = route.and_then(|(host, _)| cx.io.directory.place_of(host));
         if let Some(conn) = conn.filter(|_| node.is_some()) {
-            cx.io.requests.open(conn, self.host, (id.0, node), now_ns);
+            if !node.is_some_and(|node| cx.io.directory.only_serves(node)) {
+                cx.io.requests.open(conn, self.host, (id.0, node), now_ns);
+            }
             cx.io.inflows.open((conn, End::Opener));
         }
         self.streams.insert(id, Stream::new(conn, node, now_ns));

@@ -10,6 +10,7 @@ use rcsim_protocol::{Change, Command, Model, Reply};
 use super::Class;
 use crate::context::Clock;
 use crate::data::Data;
+use crate::data::databases::configured_databases;
 use crate::data::keyspace::DatabaseId;
 use crate::input::ConnectionId;
 use crate::server::Server;
@@ -158,7 +159,7 @@ impl Server {
             "CAPA" => Condition::Capabilities(letters("capa", "r")?),
             "IP" => Condition::Ip(value),
             "DB" => {
-                let count = i64::from(self.settings.cluster_databases);
+                let count = configured_databases(&self.settings);
                 let beyond =
                     || Reply::err(format_args!("{option} number should be between 0 and {}", count - 1));
                 Condition::Database(DatabaseId::among(number(option)?, count).ok_or_else(beyond)?)

@@ -35,7 +35,7 @@ impl Server {
         names += &format_fields(&[
             ("redis_git_sha1", &"00000000"),
             ("redis_git_dirty", &0),
-            (if says_valkey { "server_mode" } else { "redis_mode" }, &"cluster"),
+            (if says_valkey { "server_mode" } else { "redis_mode" }, &self.mode_name()),
             ("arch_bits", &64),
             ("process_id", &PROCESS),
             ("run_id", &derive_run_id(sources)),
