@@ -78,6 +78,8 @@ grep --quiet '^wrong result: .* an order counted twice' report || { cat report &
 grep --quiet '^  also: test_counters.py > test_visits$' report || { cat report && exit 1; }
 search 1 "queued twice" --port 7000 -- node mail.test.mjs
 DEDUPLICATE=1 search 5 "no certain bug" --port 7000 --env DEDUPLICATE -- node mail.test.mjs
+search 1 "an order counted twice" both-servers.yml -- pytest test_both_servers.py
+search 1 "a hit counted twice" --standalone -- pytest test_both_servers.py::test_cache
 
 mkdir counters
 for name in apples pears plums; do cp counter.spec.cjs "counters/$name.spec.js"; done

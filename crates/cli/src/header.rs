@@ -46,7 +46,9 @@ pub(crate) fn heading(scenario: &Scenario, seed: u64, is_model: bool) -> String 
     let cluster = &scenario.cluster;
     let mut parts = vec![nodes(cluster)];
     let timeout_ms = setting(cluster, "cluster-node-timeout").parse().ok();
-    parts.extend(timeout_ms.map(|ms| format!("node timeout {}", Span::from_millis(ms))));
+    if !cluster.is_absent() {
+        parts.extend(timeout_ms.map(|ms| format!("node timeout {}", Span::from_millis(ms))));
+    }
     if is_model && has_other_version(cluster) {
         parts.push(version(cluster));
     }
@@ -104,6 +106,9 @@ fn without(cluster: &Cluster) -> String {
 }
 
 fn cluster(cluster: &Cluster) -> String {
+    if cluster.is_absent() {
+        return nodes(cluster);
+    }
     let timeout = setting(cluster, "cluster-node-timeout");
     let members = cluster.members();
     let follows = members.iter().filter_map(|member| match &member.role {
@@ -120,14 +125,20 @@ fn cluster(cluster: &Cluster) -> String {
 
 /// The numbers of masters, replicas and other nodes.
 fn nodes(cluster: &Cluster) -> String {
-    let members = cluster.members();
-    if !cluster.formed {
-        return counted(members.len(), "unjoined node");
-    }
+    let mut members = cluster.members();
+    let standalone = members.extract_if(.., |member| cluster.standalone_role(&member.name).is_some()).count();
+    let bare = members.iter().filter(|member| member.role == MemberRole::Bare).count();
     let replicas = members.iter().filter(|member| matches!(member.role, MemberRole::Replica(_))).count();
-    let extra = usize::from(cluster.extra);
-    let mut parts = vec![counted(members.len() - replicas - extra, "master"), counted(replicas, "replica")];
-    parts.extend((extra > 0).then(|| counted(extra, "extra node")));
+    let mut parts = Vec::new();
+    if cluster.formed {
+        parts.extend([counted(members.len() - replicas - bare, "master"), counted(replicas, "replica")]);
+    }
+    if bare > 0 {
+        parts.push(counted(bare, if cluster.formed { "extra node" } else { "unjoined node" }));
+    }
+    if standalone > 0 {
+        parts.push(counted(standalone, "standalone server"));
+    }
     parts.join(", ")
 }
 

@@ -6,7 +6,7 @@ use rcsim_protocol::{Epoch, NodeIx, Slot};
 
 use crate::judgement::Judgement;
 use crate::record::Place;
-use crate::summary::Summary;
+use crate::summary::{Names, Summary};
 
 /// The circumstances of a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
@@ -31,6 +31,8 @@ pub struct Circumstances {
     pub listed_owners: Vec<(Slot, NodeIx)>,
     /// Where and when reads were stale. A run that keeps no records has none.
     pub stale_series: Vec<StaleSeries>,
+    /// The servers without cluster mode.
+    pub standalone_servers: Vec<Place>,
 }
 
 impl Circumstances {
@@ -44,11 +46,19 @@ impl Circumstances {
         current_epochs: Vec::new(),
         listed_owners: Vec::new(),
         stale_series: Vec::new(),
+        standalone_servers: Vec::new(),
     };
 
     /// Those of a finished run.
     pub fn of(run: &Summary) -> &Circumstances {
         &run.judgement().circumstances
+    }
+
+    /// Whether the node of an event has no cluster mode. Only the names of a finished run know that.
+    pub fn is_standalone(node: NodeIx, names: &Names) -> bool {
+        let Some(judgement) = &names.judgement else { return false };
+        let place = names.nodes.get(node.index()).and_then(|(_, place)| *place);
+        place.is_some_and(|place| judgement.circumstances.standalone_servers.contains(&place))
     }
 
     /// Adds them to the judgement of a run. That type is released and this one is not, so it has no public field.

@@ -421,7 +421,8 @@ impl RunReport<'_> {
 
 /// The average traffic of a node on the cluster bus, to be appended to a line; empty if there was none.
 pub(crate) fn bus_traffic(run: &Summary) -> String {
-    let node_ns = u128::from(run.sim_ns) * run.nodes.len() as u128;
+    let nodes = run.nodes.len() - Circumstances::of(run).standalone_servers.len();
+    let node_ns = u128::from(run.sim_ns) * nodes as u128;
     let bytes = u128::from(Circumstances::of(run).bus_bytes);
     match (bytes * 1_000_000_000).checked_div(node_ns) {
         None | Some(0) => String::new(),

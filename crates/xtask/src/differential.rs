@@ -182,6 +182,7 @@ struct CommandSides {
     replica: Propagated,
     simulated: Simulated,
     server_port: u16,
+    is_standalone: bool,
     /// What each connection has said, and may have queued, in a transaction.
     queued: Vec<Vec<Command>>,
     /// All that each has said: an array that lacks a part takes in later replies.
@@ -214,6 +215,7 @@ impl CommandSides {
             replica,
             simulated,
             server_port: server.port,
+            is_standalone: program.is_standalone,
             queued: vec![Vec::new(); CONNECTIONS as usize],
             before: vec![Vec::new(); CONNECTIONS as usize],
             compared: 0,
@@ -239,6 +241,10 @@ impl CommandSides {
         }
         for command in sequence.inspection() {
             self.say(0, &command)?;
+        }
+        // A standalone server has no replica in rcsim, and the model does not propagate its PUBLISH.
+        if self.is_standalone {
+            return Ok(());
         }
         let propagated = self.replica.compare(&mut self.control, &mut self.simulated);
         propagated

@@ -81,6 +81,12 @@ fn measure(
     let mut common = common.clone();
     common.set.retain(|(path, _)| path.split('.').next() != Some("nemesis"));
     let (calm, _) = scenario(source, &common, program, &quiet(terminal))?;
+    if calm.cluster.is_absent() {
+        return Err(CommandError::Message(format!(
+            "{} has only a standalone server, and the default faults are those of a cluster; use `rcsim test`",
+            source.name
+        )));
+    }
     if calm.nemesis.is_some() {
         let name = &source.name;
         return Err(CommandError::Message(format!(

@@ -102,6 +102,8 @@ mod serving;
 mod shrinking;
 #[cfg(target_os = "linux")]
 mod signals;
+#[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
+mod standalone_servers;
 mod starting;
 mod subcommands;
 #[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]

@@ -185,11 +185,11 @@ fn unittest_ends_early_with_the_same_findings_and_a_search_of_whole_runs_is_resu
 
 #[test]
 #[ignore = "slow"]
-fn a_command_that_fails_beside_a_compose_file_is_told_that_only_its_cluster_runs() {
+fn a_command_that_fails_beside_a_compose_file_is_told_that_only_redis_runs() {
     let folder = workplace("suite-standalone");
     let compose = "services:\n  single: { image: 'redis:7', ports: ['6379:6379'] }\n  \
         cluster: { image: 'grokzen/redis-cluster:7.0.10', ports: ['7000-7005:7000-7005'] }\n";
     std::fs::write(folder.join("both.yml"), compose).unwrap();
-    assert_says(&bash(&folder, "rcsim test both.yml -- false", 2), &["for a standalone Redis"]);
-    assert!(!bash(&folder, "rcsim test -- false", 2).stderr.contains("standalone"));
+    assert_says(&bash(&folder, "rcsim test both.yml -- false", 2), &["for another service"]);
+    assert!(!bash(&folder, "rcsim test -- false", 2).stderr.contains("another service"));
 }

@@ -1,6 +1,7 @@
 //! Sentences for processes, their files, and faults.
 
 use rcsim_observe::Event;
+use rcsim_observe::circumstances::Circumstances;
 use rcsim_observe::reason::ExitCause;
 use rcsim_observe::summary::{FaultLedger, Names};
 
@@ -26,6 +27,9 @@ pub(super) fn process(event: &Event, names: &Names, faults: &[FaultLedger]) -> S
             say(Down, Story, "dies", "in a crash", reason_text::exit(*why))
         }
         Event::Exited { why } => say(Down, Story, "exits", "", reason_text::exit(*why)),
+        Event::Started { node, .. } if Circumstances::is_standalone(*node, names) => {
+            say(Up, Story, "is", "up", "started without cluster mode")
+        }
         Event::Started { fresh, .. } => say(
             Up,
             Story,

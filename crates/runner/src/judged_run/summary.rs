@@ -213,6 +213,12 @@ impl Collected {
 
 fn circumstances_of_plan(world: &World) -> Circumstances {
     let mut all = Circumstances::default();
+    let cluster = &world.scenario().cluster;
+    for (member, index) in cluster.members().iter().zip(0..) {
+        if cluster.standalone_role(&member.name).is_some() {
+            all.standalone_servers.push(Place(index));
+        }
+    }
     for entry in world.plan().iter() {
         let awaited = entry.request.iter().map(|(filter, nth)| (entry.id.clone(), filter.to_string(), *nth));
         all.awaited_requests.extend(awaited);

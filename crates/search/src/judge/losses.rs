@@ -93,6 +93,7 @@ pub(super) fn missed_write<'a>(record: &Record<'a>) -> Option<Evidence<'a>> {
     let lost_ns = record.attempts.start_ns.max(*reach.written_ns.first()?);
     if let Some(call) = reach.first_witness(record, lost_ns) {
         let words = match !reach.is_inferred && reach.has_key_of(call) {
+            true if reach.crosses_slots => "came to a server that lacks an acknowledged write",
             true => "came to a master that lacks an acknowledged write",
             false => "may have missed an acknowledged write",
         };

@@ -114,9 +114,10 @@ impl Faults {
         if self.procedures.iter().any(|it| it.entry() == run.entry) {
             return self.continue_procedure(run.entry, cx);
         }
-        match request::pauses_its_request(run.entry, &undo, &cx.cluster) {
-            true => cx.cluster.io.hold_during_pause(run.entry, cx.cluster.schedule),
-            false => cx.cluster.io.release_requests(run.entry, cx.cluster.schedule),
+        if request::pauses_its_request(run.entry, &undo, &cx.cluster) {
+            cx.cluster.io.hold_during_pause(run.entry, cx.cluster.schedule);
+        } else if !request::waits_for_shutdown(&undo, &cx.cluster) {
+            cx.cluster.io.release_requests(run.entry, cx.cluster.schedule);
         }
         if undo.is_empty() {
             return cx.cluster.record_entry_end(run.entry);

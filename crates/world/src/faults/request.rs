@@ -149,3 +149,12 @@ fn successor(node: HostIx, cx: &ClusterContext<'_>) -> Result<(Place, Slot), Str
 fn promotion(replica: Place, slot: Slot, option: FailoverOption) -> [Step; 3] {
     [Step::Send(replica, option.command()), Step::AwaitOwner(slot, replica), Step::AwaitNews(slot, replica)]
 }
+
+/// Whether an entry has sent SIGTERM to a standalone server. That keeps serving until its next cron tick, so the
+/// requests wait for the end of the entry, which comes with the end of the process.
+pub(super) fn waits_for_shutdown(undo: &[Undo], cx: &ClusterContext<'_>) -> bool {
+    undo.iter().any(|step| match step {
+        Undo::KillIfRunning(place, _) => cx.io.directory.standalone_role(*place).is_some(),
+        _ => false,
+    })
+}

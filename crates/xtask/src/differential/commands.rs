@@ -165,11 +165,13 @@ pub(super) struct Sequence {
 }
 
 impl Sequence {
-    /// Leaves out the commands that rcsim does not simulate on a standalone server.
+    /// Leaves out the commands that rcsim does not simulate on a standalone server. It also sorts only lists by weights,
+    /// because a real server looks up those of a set in the order of its hash table, which `keymiss` events show.
     pub(super) fn leave_cluster_mode(&mut self) {
         let is_left_out = |form: &str| {
             let name = form.split(' ').next().unwrap_or_default();
-            STANDALONE_NOT_SENT.iter().any(|(other, _)| name.eq_ignore_ascii_case(other))
+            let sorts_table = form.starts_with("SORT set BY w") || form.starts_with("SORT zset BY w");
+            sorts_table || STANDALONE_NOT_SENT.iter().any(|(other, _)| name.eq_ignore_ascii_case(other))
         };
         self.groups.iter_mut().for_each(|group| group.retain(|form| !is_left_out(form)));
     }

@@ -1,0 +1,127 @@
+//! Servers without cluster mode (CM-41), from `--standalone` and from Compose files. The programs need `python3`.
+
+use std::path::{Path, PathBuf};
+
+use serde_json::Value;
+
+use crate::binary::{bash, object};
+use crate::testing::{assert_says, findings, workplace};
+
+const PLAIN: &str = "./python -S plain.py";
+const CLUSTER: &str = "cluster: { image: 'grokzen/redis-cluster:7.0.10', environment: { IP: 0.0.0.0 }, \
+                       ports: ['7000-7005:7000-7005'] }";
+
+fn workplace_with(name: &str, services: &[&str]) -> PathBuf {
+    let folder = workplace(name);
+    std::fs::write(folder.join("plain.py"), include_str!("../../../../tests/data/plain_client.py")).unwrap();
+    std::fs::write(folder.join("compose.yml"), format!("services:\n  {}\n", services.join("\n  "))).unwrap();
+    folder
+}
+
+fn search(folder: &Path, options: &str, application: &str, code: i32) -> Value {
+    object(&bash(folder, &format!("rcsim test --format json {options} -- {PLAIN} {application}"), code))
+}
+
+/// The outcomes of the runs that have only this fault.
+fn outcomes(report: &Value, fault: &str) -> Vec<String> {
+    let has_fault = |run: &&Value| run["faults"][0]["fault"] == fault && run["faults"][1].is_null();
+    let runs = report["runs"].as_array().unwrap().iter().filter(has_fault);
+    runs.map(|run| run["outcome"].as_str().unwrap().to_owned()).collect()
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_server_alone_gets_the_faults_of_one_server_and_its_finding_repeats() {
+    let folder = workplace_with("standalone-alone", &[]);
+    let report = search(&folder, "--standalone", "counts 6379", 1);
+    assert!(findings(&report)[0].starts_with("reply-lost"), "{report}");
+    assert_eq!(outcomes(&report, "memory-full"), ["gave-up"]);
+    assert_eq!(outcomes(&report, "node-restarts"), ["passed"]);
+    for of_cluster in ["write-lost", "planned-failover", "slot-moved", "node-gone"] {
+        assert!(outcomes(&report, of_cluster).is_empty(), "{of_cluster}");
+    }
+    bash(&folder, report["findings"][0]["command"].as_str().unwrap(), 1);
+
+    let run = bash(&folder, &format!("rcsim run -v rcsim-failures/reply-lost-* -- {PLAIN} counts 6379"), 1);
+    assert_says(&run, &["cluster 1 standalone server", "started without cluster mode"]);
+    assert!(!run.stdout.contains("nodes.conf"), "{run:?}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn cm_41_the_settings_of_a_compose_file_decide_whether_a_restart_keeps_all_databases() {
+    for (options, after_restart, after_crash) in [
+        ("", "passed", "depends"),
+        ("--appendonly yes", "passed", "passed"),
+        ("--save \"\"", "depends", "depends"),
+    ] {
+        let service = format!(
+            "cache: {{ image: 'redis:7.0', command: 'redis-server {options}', ports: ['6380:6379'] }}"
+        );
+        let folder = workplace_with("standalone-persistence", &[&service]);
+        let report = search(&folder, "compose.yml", "stores 6380", 5);
+        assert_eq!(outcomes(&report, "node-restarts"), ["passed", after_restart], "{options}");
+        assert_eq!(outcomes(&report, "node-dies"), ["passed", after_crash], "{options}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_script_may_miss_a_lost_key_of_any_slot() {
+    let folder = workplace_with("standalone-script", &[]);
+    let report = search(&folder, "--standalone=7777", "reads_by_script 7777", 5);
+    assert_eq!(outcomes(&report, "node-dies"), ["passed", "depends"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_server_beside_a_cluster_serves_and_its_keys_are_not_taken_for_the_clusters() {
+    let single = "single: { image: 'redis:7', ports: ['6379:6379'] }";
+    let folder = workplace_with("standalone-beside", &[single, CLUSTER]);
+    let run = bash(&folder, &format!("rcsim run compose.yml -- {PLAIN} uses_both 6379 7000"), 0);
+    assert_says(&run, &["6 unjoined nodes, 1 standalone server", "lost no acknowledged write"]);
+    assert_says(
+        &bash(&folder, "rcsim run compose.yml", 0),
+        &["the server single, a Redis without a cluster"],
+    );
+
+    let report =
+        search(&folder, "--standalone --port 7000 --fail-on wrong --shard 1/99", "uses_both 6379 7000", 0);
+    assert_eq!(report["not_judged"][0], "what the program does on the standalone e1");
+    assert!(
+        report["not_tried"].as_array().unwrap().contains(&"faults of the standalone e1".into()),
+        "{report}"
+    );
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_client_of_the_wrong_kind_is_told_its_options() {
+    let folder = workplace_with("standalone-advice", &["cache: { image: 'redis:7', ports: ['6379:6379'] }"]);
+    for (arguments, application, advice) in [
+        ("test --port 6379", "counts 6380", "a server without cluster mode (--standalone"),
+        ("test --standalone", "asks_for_slots 6379", "it seems to need a cluster"),
+        ("test --standalone --port 7000", "counts 6379", "its requests to the standalone e1 do not count"),
+        ("test --standalone --port 6377", "counts 6379", "because n3 has it"),
+        ("test --standalone compose.yml", "counts 6379", "because cache has it"),
+        ("test --standalone --port 7000 --real-time", "counts 6379", "but not both"),
+        ("explore compose.yml", "counts 6379", "has only a standalone server"),
+    ] {
+        assert_says(&bash(&folder, &format!("rcsim {arguments} -- {PLAIN} {application}"), 2), &[advice]);
+    }
+}
+
+#[test]
+fn a_scenario_cannot_ask_of_a_standalone_server_what_needs_a_cluster() {
+    let folder = workplace_with("standalone-refusals", &[]);
+    let alone = r#""cluster": { "masters": 1, "replicas": 0, "formed": false, "settings": { "cluster-enabled": "no" } }"#;
+    let member = r#""cluster": { "nodes": [{ "name": "n2", "settings": { "cluster-enabled": "no" } }] }"#;
+    for (keys, message) in [
+        (format!(r#"{alone}, "clients": [{{ "name": "c1" }}]"#), r#""clients" needs a cluster"#),
+        (format!(r#"{alone}, "nemesis": {{}}"#), r#""nemesis" needs a cluster"#),
+        (member.to_owned(), "for n2, a member of the cluster"),
+    ] {
+        std::fs::write(folder.join("a.json"), format!(r#"{{ "name": "a", {keys} }}"#)).unwrap();
+        assert_says(&bash(&folder, "rcsim check a.json", 2), &[message]);
+    }
+}
