@@ -25,6 +25,10 @@ pub trait Launcher: Debug + Send + Sync {
     /// A launcher for one run of one program, which the watcher can end.
     fn with_watcher(&self, watcher: OutputWatcher) -> Arc<dyn Launcher>;
 
+    /// A launcher whose Jest and Mocha processes first load this CommonJS module. Each of its writes to
+    /// `/dev/rcsim/report` becomes a [`Note::TestReport`]. Call it before [`Launcher::with_branches`].
+    fn with_reporter(&self, source: &str) -> Arc<dyn Launcher>;
+
     /// What the programs that it has started depend on so far.
     fn dependencies(&self) -> Vec<Dependency>;
 
@@ -32,9 +36,26 @@ pub trait Launcher: Debug + Send + Sync {
     fn digest(&self, dependency: &Dependency) -> u64;
 }
 
-/// Gets each write of a program to its standard output or error, after the number of bytes before it, and may get one
-/// again. Returns the status with which the program is to end there.
-pub type OutputWatcher = Arc<dyn Fn(usize, &[u8]) -> Option<i32> + Send + Sync>;
+/// Gets each write of a program, after the number of bytes in all earlier ones, and may get one again. Returns the status
+/// with which the program is to end there.
+pub type OutputWatcher = Arc<dyn Fn(usize, Written<'_>) -> Option<i32> + Send + Sync>;
+
+/// A write that an [`OutputWatcher`] gets.
+#[derive(Clone, Copy, Debug)]
+pub enum Written<'a> {
+    /// To standard output or error.
+    Output(&'a [u8]),
+    /// By the module of [`Launcher::with_reporter`].
+    Report(&'a [u8]),
+}
+
+impl<'a> Written<'a> {
+    /// What was written.
+    pub const fn bytes(self) -> &'a [u8] {
+        let (Written::Output(bytes) | Written::Report(bytes)) = self;
+        bytes
+    }
+}
 
 /// Something of the real machine that makes a program what it is. Paths near the working directory are relative to it, so
 /// that two copies of a project agree.
@@ -94,6 +115,8 @@ pub enum Note {
         /// The cause and the next step.
         reason: String,
     },
+    /// The module of [`Launcher::with_reporter`] has written this.
+    TestReport(Vec<u8>),
     /// The program has started.
     Started {
         /// The working directory.

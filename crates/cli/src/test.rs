@@ -72,6 +72,7 @@ struct Session<'a> {
 }
 
 pub(crate) fn test(arguments: &TestArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
+    let wants_whole_runs = arguments.whole_runs;
     let (arguments, kind) = with_runner_options(arguments);
     let arguments = &arguments;
     let folder = folder(arguments)?;
@@ -108,11 +109,18 @@ pub(crate) fn test(arguments: &TestArguments, terminal: &Terminal) -> Result<Exi
         tracker.store_in(store);
         results = stored;
     }
+    let stopwatch = Stopwatch::start();
     session.search(&planned, &due, output.accepted(), &mut results, &mut tracker);
     let stored = tracker.finish();
     let searched = Searched { outline: planned.search.outline(), results: &results, due: due.len() };
-    let rerun = page::Rerun { arguments, binaries: &binaries };
-    let exit = output.write(&searched, &venue.repeat(), Some(rerun), terminal)?;
+    let has_time = || stopwatch.elapsed() < planned.budget.deadline();
+    let rerun = page::Rerun { arguments, binaries: &binaries, has_time: &has_time };
+    let mut repeat = venue.repeat();
+    // Otherwise the repeat would stop at the first failed test, and might have another outcome.
+    if wants_whole_runs {
+        repeat.insert(2, Some("--whole-runs".to_owned()));
+    }
+    let exit = output.write(&searched, &repeat, Some(rerun), terminal)?;
     stored?;
     Ok(session.conclude(exit, results.len() == due.len(), folder))
 }
@@ -170,7 +178,10 @@ impl Session<'_> {
             interrupted: interrupt::flag(),
             run: &|scenario, extent, go_on| venue.run(scenario, extent, go_on),
         };
-        let schedule = Schedule::new(search, due, results, accepted, planned.budget);
+        let mut schedule = Schedule::new(search, due, results, accepted, planned.budget);
+        if self.arguments.html.is_some() && !self.arguments.real_time {
+            schedule.leave_time_for_replays();
+        }
         injections::run(search, schedule, results, workers, tracker);
         if let Some(text) = planned.note_on_flaky_tests()
             && results.values().any(|it| it.failure().is_some())

@@ -38,7 +38,7 @@ pub use hangup::preserving_nohup;
 #[cfg(windows)]
 pub use job::limit_own_memory;
 use rcsim_binary::{Binary, BinaryError};
-pub use rcsim_binary::{Dependency, Launcher, LeftFiles};
+pub use rcsim_binary::{Dependency, Launcher, LeftFiles, Written};
 
 #[cfg(all(
     target_os = "linux",

@@ -23,6 +23,10 @@ impl Launcher for Programs {
         Arc::new(Programs)
     }
 
+    fn with_reporter(&self, _: &str) -> Arc<dyn Launcher> {
+        Arc::new(Programs)
+    }
+
     fn dependencies(&self) -> Vec<Dependency> {
         Vec::new()
     }

@@ -40,6 +40,9 @@ pub struct Application {
     /// The record of its requests. Its type is internal.
     #[doc(hidden)]
     pub requests: RequestLog,
+    /// The lines that the reporter of `rcsim test` has written in a test runner, each after its virtual time in ns.
+    #[doc(hidden)]
+    pub test_report: Vec<(u64, Vec<u8>)>,
 }
 
 /// A difference between the simulated machine and a real one that a program has met.

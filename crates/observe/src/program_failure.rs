@@ -4,13 +4,17 @@
 //! |---|---|
 //! | `runners` | the failed tests in the output of test runners |
 //! | `names` | the file and the suites of a failed test |
+//! | `reported` | the same from the fields of a runner's report |
 //! | `traces` | exceptions and panics, with their stack traces |
 
 mod names;
+mod reported;
 mod runners;
 mod traces;
 
 use std::ops::Range;
+
+pub use reported::ReportedError;
 
 /// A failed test, or the exception or panic that has ended a program.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

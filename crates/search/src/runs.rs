@@ -3,6 +3,7 @@
 use rcsim_report::secrets::outgoing;
 use rcsim_scenario::Scenario;
 
+use crate::suite::TestReport;
 use crate::{InjectionResult, Observed, Search, Watch};
 
 /// Runs a scenario. The error says why the run cannot be judged.
@@ -13,6 +14,8 @@ pub type Runner<'a> = &'a mut dyn FnMut(&Scenario, Extent) -> Result<Observed, S
 pub enum Extent {
     /// All of it runs, in a new process.
     Whole,
+    /// The same, and Jest or Mocha is not stopped after a failed test.
+    Unstopped,
     /// It may be forked from the run without faults, and the watch may end it.
     Needed(Option<Watch>),
 }
@@ -52,6 +55,25 @@ impl Search {
     }
 
     fn run_and_judge(
+        &self,
+        index: usize,
+        extent: &Extent,
+        runner: Runner<'_>,
+    ) -> (InjectionResult, Option<Observed>) {
+        let (result, run) = self.run_once(index, extent, runner);
+        let report = run.as_ref().map(|it| TestReport::of(&it.summary)).unwrap_or_default();
+        let has_harm = |result: &InjectionResult| result.failure().is_some_and(|it| it.harm.is_some());
+        // What looks like harm or a hang may only be work that was left to the skipped tests.
+        if report.is_stopped() && (has_harm(&result) || report.is_stuck()) {
+            let (whole_result, whole_run) = self.run_once(index, &Extent::Unstopped, runner);
+            if has_harm(&result) || has_harm(&whole_result) {
+                return (whole_result, whole_run);
+            }
+        }
+        (result, run)
+    }
+
+    fn run_once(
         &self,
         index: usize,
         extent: &Extent,

@@ -13,6 +13,9 @@ use crate::{Accepted, InjectionResult, Results, Runner, Search};
 /// A confirmation is a whole run, and often a control run.
 const RUNS_OF_CONFIRMATION: u32 = 2;
 
+/// A replay is a whole run that keeps all its events, and then their page.
+const RUNS_OF_REPLAY: u32 = 2;
+
 /// The real time of a search.
 #[derive(Clone, Copy, Debug)]
 pub struct Budget {
@@ -45,6 +48,8 @@ pub struct Schedule<'a> {
     accepted_indexes: BTreeSet<usize>,
     /// The gravest first; `None` if a result has changed them.
     unconfirmed: Option<Vec<usize>>,
+    /// The length of the budget before the replays take their part; `None` if there will be none.
+    length_with_replays: Option<Duration>,
 }
 
 impl Budget {
@@ -89,13 +94,21 @@ impl<'a> Schedule<'a> {
             running: BTreeSet::new(),
             accepted_indexes: BTreeSet::new(),
             unconfirmed: None,
+            length_with_replays: None,
         };
         results.iter().for_each(|(index, result)| schedule.finish(*index, result));
         schedule
     }
 
+    /// Leaves time for a replay of each new finding, but at most a quarter of the budget.
+    pub fn leave_time_for_replays(&mut self) {
+        self.length_with_replays = Some(self.budget.length);
+        self.unconfirmed = None;
+    }
+
     /// `None` if nothing can start before another job has finished, or if the time is up.
     pub fn next_job(&mut self, results: &Results, elapsed: Duration) -> Option<Job> {
+        self.shorten_for_replays(results);
         let can_inject = elapsed < self.budget.length && !self.missing.is_empty();
         let is_injecting = self.running.iter().any(|index| !results.contains_key(index));
         let mut job = None;
@@ -128,6 +141,20 @@ impl<'a> Schedule<'a> {
     /// Whether a job that confirms a finding is running.
     pub fn is_confirming(&self, results: &Results) -> bool {
         self.running.iter().any(|index| results.contains_key(index))
+    }
+
+    fn shorten_for_replays(&mut self, results: &Results) {
+        let Some(length) = self.length_with_replays else { return };
+        // The findings are the same as at the last call.
+        if self.unconfirmed.is_some() {
+            return;
+        }
+        let is_accepted = |index: usize| self.accepted_indexes.contains(&index);
+        let findings = findings::of(self.search.outline(), results, &is_accepted);
+        let count = findings.iter().filter(|it| !it.is_accepted).count();
+        let runs = u32::try_from(count).unwrap_or(u32::MAX).saturating_mul(RUNS_OF_REPLAY);
+        self.budget.length = length - self.budget.plain_run.saturating_mul(runs).min(length / 4);
+        self.unconfirmed(results);
     }
 
     /// Whether the new findings need the rest of the budget. They get at most half of it.
@@ -189,6 +216,10 @@ mod tests {
     /// The jobs of a search, as `i` for a fault and `c` for a confirmation, which take one and two seconds. The first
     /// three runs fail, each in its own way.
     fn jobs(seconds: u64, accepted: &str) -> String {
+        jobs_after(seconds, accepted, &|_| {})
+    }
+
+    fn jobs_after(seconds: u64, accepted: &str, prepare: &dyn Fn(&mut Schedule<'_>)) -> String {
         let mut search = search_of("SET a 1 = OK; SET b 1 = OK; SET c 1 = OK; SET d 1 = OK");
         search.limit_other_seeds(0);
         let accepted = Accepted::parse(accepted).unwrap();
@@ -196,6 +227,7 @@ mod tests {
         let budget = Budget { length: Duration::from_secs(seconds), plain_run: second, jobs: 1 };
         let mut results = Results::new();
         let mut schedule = Schedule::new(&search, &search.order()[..16], &results, &accepted, budget);
+        prepare(&mut schedule);
         let mut elapsed = Duration::ZERO;
         let mut letters = String::new();
         while let Some(job) = schedule.next_job(&results, elapsed) {
@@ -228,6 +260,14 @@ mod tests {
         let accepted = "wrong result: AssertionError: t*";
         assert_eq!(jobs(14, accepted), "i".repeat(12) + "c");
         assert_eq!(jobs(100, accepted), "i".repeat(16) + "ccc");
+    }
+
+    #[test]
+    fn the_replays_of_new_findings_take_up_to_a_quarter_of_the_budget() {
+        let jobs = |seconds, accepted| jobs_after(seconds, accepted, &|it| it.leave_time_for_replays());
+        assert_eq!(jobs(100, ""), "i".repeat(16) + "ccc");
+        assert_eq!(jobs(16, ""), "i".repeat(6) + "ccc");
+        assert_eq!(jobs(16, "wrong result: AssertionError: t*"), "i".repeat(12) + "c");
     }
 
     #[test]

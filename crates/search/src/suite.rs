@@ -7,10 +7,12 @@
 //! |---|---|
 //! | `options` | the options that make a runner print each result, and stop at a failure |
 //! | `progress` | reads the results and their times |
+//! | `report` | reads the same, and the failures, from the reporter that Jest and Mocha get |
 //! | `watch` | follows the output of a run with a fault |
 
 mod options;
 mod progress;
+mod report;
 mod watch;
 
 use std::ops::Range;
@@ -23,6 +25,8 @@ use rcsim_scenario::{ActionKind, Scenario};
 use options::IN_BAND;
 pub use options::{CommandKind, with_runner_options};
 pub(crate) use progress::marks_failed_test;
+pub(crate) use report::TestReport;
+pub use report::{AfterFailure, reporter_source};
 pub use watch::Watch;
 
 /// The tests as they have passed without faults.
@@ -43,6 +47,8 @@ enum Runner {
     Vitest,
     Go,
     Cargo,
+    /// Jest or Mocha with rcsim's reporter. What they print is then ignored.
+    Reporting,
     /// It prints a result for each file, so a file counts as one test.
     Jest,
     Mocha,
@@ -71,7 +77,21 @@ impl Suite {
         let command = entry.action.program()?.title;
         let requests = calm.judgement().applications().iter().flat_map(|it| it.requests.all());
         let requests = Vec::from_iter(requests.filter_map(|it| Some(it.sent_ns..it.ended_ns?)));
-        (is_alone && run.ended?.status == 0).then(|| Suite::read(&command, kind, &run.output, &requests))?
+        if !is_alone || run.ended?.status != 0 {
+            return None;
+        }
+        let report = TestReport::of(calm);
+        if report.is_empty() {
+            Suite::read(&command, kind, &run.output, &requests)
+        } else {
+            Suite::reported(&report)
+        }
+    }
+
+    fn reported(report: &TestReport) -> Option<Suite> {
+        // The reporter itself ends the runner after a failure, and leaves the rest to a script.
+        let tests = report.passed_tests()?;
+        Some(Suite { runner: Runner::Reporting, tests, output: String::new(), is_failure_final: false })
     }
 
     /// `requests` has the time of each, in ns.

@@ -22,6 +22,8 @@ use crate::{interrupt, program_inputs, programs};
 pub(super) struct Rerun<'a> {
     pub(super) arguments: &'a TestArguments,
     pub(super) binaries: &'a OpenBinaries,
+    /// Whether the budget still allows a run.
+    pub(super) has_time: &'a dyn Fn() -> bool,
 }
 
 /// The page of a search.
@@ -66,17 +68,22 @@ impl Page<'_> {
         let mut folder = self.file.path().file_stem().unwrap_or_default().to_owned();
         folder.push("-replays");
         let name = Path::new(&finding.file_name).with_extension("html");
-        let Some(page) = rerun.record(report, finding)? else { return missing("rcsim was interrupted") };
+        let Some(page) = rerun.record(report, finding)? else {
+            if interrupt::was_pressed() {
+                return missing("rcsim was interrupted");
+            }
+            return missing("the --budget was used up, so add --html FILE to the repeat command");
+        };
         Destination::open(&self.file.path().with_file_name(&folder).join(&name))?.write(&page)?;
         Ok(Replay::Page(format!("{}/{}", in_url(folder.as_encoded_bytes()), name.display())))
     }
 }
 
 impl Rerun<'_> {
-    /// Runs the scenario of a finding from the start, and returns its page. `None` after Ctrl-C.
+    /// Runs the scenario of a finding from the start, and returns its page. `None` after Ctrl-C or the budget.
     fn record(self, report: &Report<'_>, finding: &Finding<'_>) -> Result<Option<String>, CommandError> {
         let interrupted = interrupt::flag();
-        let go_on = || !interrupted.load(Ordering::Relaxed);
+        let go_on = || !interrupted.load(Ordering::Relaxed) && (self.has_time)();
         if !go_on() {
             return Ok(None);
         }

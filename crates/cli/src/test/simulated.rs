@@ -2,10 +2,10 @@
 
 use std::sync::{Arc, Mutex};
 
-use rcsim_driver::Launcher;
+use rcsim_driver::{Launcher, Written};
 use rcsim_runner::{Options, Servers};
 use rcsim_scenario::{ActionKind, Entry, Scenario, Span};
-use rcsim_search::{Abilities, Backend, Ending, Extent, Observed, Watch};
+use rcsim_search::{Abilities, AfterFailure, Backend, Ending, Extent, Observed, Watch, reporter_source};
 
 use super::{GoOn, Venue, around_file, default_source};
 use crate::arguments::{ProgramArguments, TestArguments};
@@ -23,6 +23,7 @@ pub(super) struct Simulated<'a> {
     base: Scenario,
     is_from_compose: bool,
     servers: Servers,
+    launcher: Arc<dyn Launcher>,
     /// `None` with `--no-branches`.
     branches: Option<Arc<dyn Launcher>>,
 }
@@ -39,11 +40,14 @@ impl<'a> Simulated<'a> {
             name => programs::find_source(name, (common, servers, program), terminal)?,
         };
         let (scenario, seed) = programs::scenario(&source, common, program, terminal)?;
+        let launcher =
+            launcher(if arguments.whole_runs { AfterFailure::Continue } else { AfterFailure::Stop });
         Ok(Simulated {
             arguments,
             is_from_compose: source.imported.as_ref().is_some_and(|it| it.is_compose),
             servers: binaries.servers_for(&scenario)?.recording_ttls(),
-            branches: (!arguments.no_branches).then(|| program_inputs::launcher().with_branches()),
+            branches: (!arguments.no_branches).then(|| launcher.with_branches()),
+            launcher,
             base: Scenario { seed: Some(seed), ..scenario },
         })
     }
@@ -56,8 +60,10 @@ impl<'a> Simulated<'a> {
         go_on: GoOn<'_>,
     ) -> Result<Observed, String> {
         if let Some(watch) = watch.map(Mutex::new) {
-            launcher = launcher
-                .with_watcher(Arc::new(move |position, bytes| watch.lock().ok()?.read(position, bytes)));
+            launcher = launcher.with_watcher(Arc::new(move |position, written| match written {
+                Written::Output(bytes) => watch.lock().ok()?.read(position, bytes),
+                Written::Report(line) => watch.lock().ok()?.read_report(position, line),
+            }));
         }
         let servers = self.servers.clone().with_programs(launcher);
         let options = Options::seeded(scenario.seed.unwrap_or(1));
@@ -96,13 +102,17 @@ impl Venue for Simulated<'_> {
     }
 
     fn run(&self, scenario: &Scenario, extent: Extent, go_on: GoOn<'_>) -> Result<Observed, String> {
-        let Extent::Needed(watch) = extent else {
-            return self.run_with(scenario, program_inputs::launcher(), None, go_on);
+        let watch = match extent {
+            Extent::Whole => return self.run_with(scenario, Arc::clone(&self.launcher), None, go_on),
+            Extent::Unstopped => {
+                return self.run_with(scenario, launcher(AfterFailure::Continue), None, go_on);
+            }
+            Extent::Needed(watch) => watch,
         };
         match self.branches.clone().map(|launcher| self.run_with(scenario, launcher, watch.clone(), go_on)) {
             Some(result) if result.is_ok() || *scenario == self.base || !go_on() => result,
             // A program that does not repeat itself cannot be forked from a record.
-            _ => self.run_with(scenario, program_inputs::launcher(), watch, go_on),
+            _ => self.run_with(scenario, Arc::clone(&self.launcher), watch, go_on),
         }
     }
 
@@ -135,6 +145,10 @@ impl Venue for Simulated<'_> {
     fn lacks_services(&self) -> bool {
         self.is_from_compose
     }
+}
+
+fn launcher(after_failure: AfterFailure) -> Arc<dyn Launcher> {
+    program_inputs::launcher().with_reporter(&reporter_source(after_failure))
 }
 
 fn is_command(entry: &Entry) -> bool {

@@ -70,6 +70,7 @@ pub(crate) struct Programs {
     collector: Arc<Mutex<Option<Sender<LeftFiles>>>>,
     trunks: Option<Arc<Trunks>>,
     watcher: Option<OutputWatcher>,
+    reporter: Option<Arc<str>>,
 }
 
 /// What a user's program needs beyond its [`Launch`].
@@ -82,6 +83,8 @@ pub(super) struct Surroundings {
     pub(super) files: Arc<MachineFiles>,
     /// The disk that an earlier program has left for this one.
     pub(super) earlier_files: Option<Arc<dyn HostFiles>>,
+    /// The source of the module that Jest and Mocha load.
+    pub(super) reporter: Option<Arc<str>>,
     commands: Arc<Mutex<BTreeMap<String, PathBuf>>>,
 }
 
@@ -139,14 +142,16 @@ impl Programs {
             self.files.note_loaded(&without_links(&file)?);
             lock(&self.commands).entry(name).or_insert(file);
         }
-        let surroundings = Surroundings {
+        let mut surroundings = Surroundings {
             executable: without_links(&path)?,
             directory: without_links(Path::new("."))?,
             variables: environment(variables)?,
             files: Arc::clone(&self.files),
             earlier_files,
+            reporter: self.reporter.clone(),
             commands: Arc::clone(&self.commands),
         };
+        surroundings.load_reporter(&arguments);
         let launch = Launch {
             host_name,
             ip,
@@ -181,6 +186,10 @@ impl Launcher for Programs {
 
     fn with_watcher(&self, watcher: OutputWatcher) -> Arc<dyn Launcher> {
         Arc::new(Programs { watcher: Some(watcher), ..self.clone() })
+    }
+
+    fn with_reporter(&self, source: &str) -> Arc<dyn Launcher> {
+        Arc::new(Programs { reporter: Some(source.into()), ..self.clone() })
     }
 
     fn send_files_to(&self, collector: Option<Sender<LeftFiles>>) {

@@ -52,15 +52,15 @@ pub(super) fn failure<'a>(rule: &Rule, record: &Record<'a>, facts: &mut Facts<'_
     }
 }
 
-/// Jest's first line names only the matcher, and the values follow it.
+/// The first line of a check in JavaScript may lack the values, which then follow it.
 fn quote(failure: &ProgramFailure) -> String {
     let is_value =
         |line: &&str| (line.starts_with("Expected") || line.starts_with("Received")) && line.contains(": ");
     let values = Vec::from_iter(failure.details.iter().map(String::as_str).take_while(is_value));
-    if failure.address.runner != TestRunner::Jest || values.is_empty() {
+    if !matches!(failure.address.runner, TestRunner::Jest | TestRunner::Mocha) || values.is_empty() {
         return failure.quote();
     }
-    let matcher = failure.line.split(" // ").next().unwrap_or_default();
+    let matcher = failure.line.split(" // ").next().unwrap_or_default().trim_end_matches(':');
     format!("{matcher}: {}", values.join(", "))
 }
 

@@ -132,7 +132,13 @@ fn endings(rule: &Rule, harm: Option<&str>, record: &Record<'_>) -> Option<Endin
     let is_whole_test = rule.facts.contains(&Fact::RequestFailed) && test.is_some();
     let place = if is_whole_test { Some("") } else { failure.place.as_deref().map(in_project) };
     let group = place.map_or_else(|| id.clone(), |place| format!("{}: {place}", test.unwrap_or_default()));
-    Some(Endings { id, group: record.secrets.masked(&group), short: vec![short_name(failure, record)] })
+    let mut short = vec![short_name(failure, record)];
+    // Without the runner's report, as in real time, the failure is named after its printed text.
+    if let Some(printed) = record.output.quoted_as_printed() {
+        short.push(short_name(printed, record));
+        short.push(failure_name(printed, full_test_name(printed, &record.secrets), &record.secrets));
+    }
+    Some(Endings { id, group: record.secrets.masked(&group), short })
 }
 
 /// rcsim 0.5 called every failed command a wrong result unless it found an excuse, and chose among the excuses by the
@@ -167,6 +173,7 @@ fn former_subjects(record: &Record<'_>) -> BTreeSet<String> {
     let output = &record.output;
     let secrets = &record.secrets;
     let mut failures = Vec::from_iter(output.failures.first().into_iter().chain(output.quoted()).cloned());
+    failures.extend(output.quoted_as_printed().cloned());
     let mut subjects = BTreeSet::new();
     subjects.extend(output.quoted().map(|it| failure_name(it, full_test_name(it, secrets), secrets)));
     if output.failures.iter().all(|it| short_test_name(it, secrets).is_none()) {

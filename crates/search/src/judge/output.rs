@@ -7,7 +7,7 @@ use rcsim_report::rounded;
 use super::errors::defeats;
 use super::facts::Evidence;
 use super::record::{RECOVERY_NS, Record};
-use crate::suite::marks_failed_test;
+use crate::suite::{TestReport, marks_failed_test};
 use crate::{Ending, Observed};
 
 /// A clean-up sends these, so they do not show that a test has carried on.
@@ -16,14 +16,30 @@ const CLEAN_UP: [&str; 4] = ["DEL", "UNLINK", "SCAN", "KEYS"];
 /// The failures in the output of a run that has not passed.
 pub(super) struct Output<'a> {
     run: &'a Observed,
-    /// In the order in which they were printed.
+    /// In the order of the runner's report, or else in that in which they were printed.
     pub(super) failures: Vec<ProgramFailure>,
+    /// The printed form of those that were taken from a report.
+    printed: Vec<ProgramFailure>,
+    /// When the report has had its first failure, in ns.
+    reported_ns: Option<u64>,
 }
 
 impl<'a> Output<'a> {
     pub(super) fn of(run: &'a Observed) -> Output<'a> {
         let text = run.ending.output().unwrap_or_default();
         let mut failures = ProgramFailure::all_in(text);
+        let mut printed = Vec::new();
+        // A script may have ignored the runner's failure, or have tried it again.
+        let report =
+            if run.ending == Ending::Passed { TestReport::default() } else { TestReport::of(&run.summary) };
+        let reported_ns = report.first_failure_ns();
+        if reported_ns.is_some() {
+            let is_replaced = |it: &ProgramFailure| {
+                it.test.is_none() || matches!(it.address.runner, TestRunner::Jest | TestRunner::Mocha)
+            };
+            (printed, failures) = failures.into_iter().partition(is_replaced);
+            failures.splice(..0, report.failures());
+        }
         if failures.iter().all(|it| !it.is_assertion) {
             failures.extend(ProgramFailure::last_assertion_in(text));
         }
@@ -31,12 +47,25 @@ impl<'a> Output<'a> {
         if run.ending.is_hang() {
             failures.retain(|it| it.test.is_some() || it.kind() != FailureKind::Unknown);
         }
-        Output { run, failures }
+        Output { run, failures, printed, reported_ns }
     }
 
-    /// The failure that a finding quotes. A teardown or another test that gave up must not hide a failed assertion.
+    /// The failure that a finding quotes: that of the first test which has done more than to die of an error. So a test that
+    /// gave up hides no failed assertion, and the tests that fail in the wake of another do not give the finding its name.
     pub(super) fn quoted(&self) -> Option<&ProgramFailure> {
-        self.of_kind(FailureKind::Assertion).or(self.of_kind(FailureKind::Crash)).or(self.failures.first())
+        let is_suspect =
+            |it: &&ProgramFailure| matches!(it.kind(), FailureKind::Assertion | FailureKind::Crash);
+        let Some(first) = self.failures.iter().find(is_suspect) else { return self.failures.first() };
+        // pytest and unittest print all errors before the failed checks, so their order says nothing.
+        let is_ordered = !matches!(first.address.runner, TestRunner::Pytest | TestRunner::Other);
+        let is_related = |it: &&ProgramFailure| !is_ordered || it.test.is_none() || it.test == first.test;
+        self.failures.iter().filter(is_related).find(|it| it.is_assertion).or(Some(first))
+    }
+
+    /// The quoted failure as its runner has printed it, if it was taken from a report.
+    pub(super) fn quoted_as_printed(&self) -> Option<&ProgramFailure> {
+        let quoted = self.quoted()?;
+        self.printed.iter().find(|it| it.test.is_some() && it.test == quoted.test)
     }
 
     /// Why the command may not simply have died of an error; `None` if the output shows just that.
@@ -99,6 +128,9 @@ impl<'a> Output<'a> {
 
     /// When the first failure occurred, in ns; `None` if the output does not show that.
     fn time_of_failure_ns(&self) -> Option<u64> {
+        if self.reported_ns.is_some() {
+            return self.reported_ns;
+        }
         let summary = &self.run.summary;
         let text = self.run.ending.output()?;
         match summary.programs.iter().rfind(|it| it.shown() == text) {

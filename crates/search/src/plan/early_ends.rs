@@ -8,7 +8,7 @@ use rcsim_observe::{Application, Summary};
 use super::{AimedFault, Outline, Search};
 use crate::fault::Fault;
 use crate::kinds::calls;
-use crate::suite::{CommandKind, Suite, Watch};
+use crate::suite::{CommandKind, Suite, TestReport, Watch};
 use crate::{InjectionResult, Observed};
 
 /// The end of the item of `not_tried` that a search with early ends has. Stored searches have it too.
@@ -40,11 +40,12 @@ impl Search {
             Some((Arc::new(suite), counts))
         });
         let ends_early = |index: usize| self.early_end(index).is_some_and(|(_, count)| count.is_some());
+        let stops_at_failure = command == CommandKind::RunnerWithAddedOptions
+            || self.cuts_into_next_test()
+            || !TestReport::of(calm).is_empty();
         let test = match (0..self.injections.len()).any(ends_early) {
             true => "the test with the fault",
-            false if command == CommandKind::RunnerWithAddedOptions || self.cuts_into_next_test() => {
-                "a failed test"
-            }
+            false if stops_at_failure => "a failed test",
             false => return,
         };
         self.outline.not_tried.insert(0, format!("what follows {test} {WHOLE_RUNS}"));

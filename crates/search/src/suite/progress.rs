@@ -79,6 +79,7 @@ impl Runner {
     pub(super) fn mark(self, line: &str) -> Option<Mark<'_>> {
         let bare = line.trim_start();
         match self {
+            Runner::Reporting => None,
             Runner::Pytest => {
                 let has_failed =
                     pytest_totals(line)?.iter().any(|(_, what)| PYTEST_TOTALS[..3].contains(what));

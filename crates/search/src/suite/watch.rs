@@ -5,6 +5,7 @@ use std::sync::Arc;
 use rcsim_observe::program_failure::without_colours;
 
 use super::progress::Mark;
+use super::report::Event;
 use super::{Runner, Suite};
 
 /// Ends a run when its tests have passed as they do without faults, or when a failure is reported in full.
@@ -35,6 +36,23 @@ impl Watch {
             }
         }
         self.status.filter(|_| position + bytes.len() >= self.length)
+    }
+
+    /// The same for one line of a runner's report. Its bytes count for the positions too.
+    pub fn read_report(&mut self, position: usize, line: &[u8]) -> Option<i32> {
+        if position >= self.length && self.status.is_none() {
+            self.length += line.len();
+            let next = self.suite.tests.get(self.passed);
+            match Event::read(line) {
+                Event::Started(_) if self.passed == 0 => {}
+                Event::Passed(name) if next.is_some_and(|it| it.name == name) => self.passed += 1,
+                _ => self.needed = None,
+            }
+            if self.needed == Some(self.passed) {
+                self.status = Some(0);
+            }
+        }
+        self.status.filter(|_| position + line.len() >= self.length)
     }
 
     fn read_byte(&mut self, byte: u8) {

@@ -64,6 +64,7 @@ pub(crate) struct Application {
     notes: Vec<(u64, String)>,
     installation: Option<Installation>,
     failed_children: Vec<(u64, i32)>,
+    test_report: Vec<(u64, Vec<u8>)>,
     gaps: Vec<Gap>,
     /// A refusal at one of them is no gap: the program has only waited for its own server.
     own_ports: Vec<u16>,
@@ -97,6 +98,7 @@ impl Application {
             notes: Vec::new(),
             installation: None,
             failed_children: Vec::new(),
+            test_report: Vec::new(),
             gaps: Vec::new(),
             own_ports: Vec::new(),
         }
@@ -143,6 +145,10 @@ impl Application {
 
     pub(super) fn note_failed_child(&mut self, now_ns: u64, status: i32) {
         self.failed_children.push((now_ns, status));
+    }
+
+    pub(super) fn note_test_report(&mut self, now_ns: u64, line: Vec<u8>) {
+        self.test_report.push((now_ns, line));
     }
 
     pub(super) fn note_gap(&mut self, gap: Gap) {
@@ -280,6 +286,7 @@ impl Application {
         described.notes.clone_from(&self.notes);
         described.installation.clone_from(&self.installation);
         described.failed_children.clone_from(&self.failed_children);
+        described.test_report.clone_from(&self.test_report);
         described
     }
 

@@ -208,7 +208,7 @@ impl Process {
                              give the nodes other ports"
                         ));
                     }
-                    Output::Note(note) => take_note(note, application),
+                    Output::Note(note) => take_note(note, now, application),
                     Output::Exit(exit) => {
                         return exit_status(exit).map(|status| Some(Ending::Status(status)));
                     }
@@ -292,9 +292,10 @@ fn node_addresses(io: &Io) -> Vec<String> {
     members.filter_map(|member| io.directory.find_node(&member.name)).map(address).collect()
 }
 
-fn take_note(note: Note, application: &mut Application) {
+fn take_note(note: Note, now: Nanos, application: &mut Application) {
     match note {
         Note::Listens(port) => application.note_own_port(port),
+        Note::TestReport(line) => application.note_test_report(now.0, line),
         Note::UnknownCall(name) => application.note_gap(Gap::SystemCall(name)),
         Note::IgnoredOption(name) => application.note_gap(Gap::IgnoredOption(name)),
         Note::RefusedProgram { path, reason } => application.note_gap(Gap::Program { path, reason }),

@@ -5,7 +5,8 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use rcsim_binary::{
-    Awaited, BinaryError, BinaryProcess, Clock, FilesRead, Input, LeftFiles, Output, Query, SocketId, Wait,
+    Awaited, BinaryError, BinaryProcess, Clock, FilesRead, Input, LeftFiles, Note, Output, Query, SocketId,
+    Wait, Written,
 };
 
 use super::{Programs, Step, Trunk, Trunks};
@@ -38,12 +39,14 @@ impl Branch {
 
     /// The bytes printed after these outputs; `None` if the watcher ends the program among them, which takes a process.
     fn show_to_watcher(&self, outputs: &[Output]) -> Option<usize> {
-        let watcher = self.launcher.watcher();
-        outputs.iter().try_fold(self.printed, |printed, output| match (output, &watcher) {
-            (Output::Log(bytes) | Output::ErrorLog(bytes), Some(watcher)) => {
-                watcher(printed, bytes).is_none().then_some(printed + bytes.len())
-            }
-            _ => Some(printed),
+        let Some(watcher) = self.launcher.watcher() else { return Some(self.printed) };
+        outputs.iter().try_fold(self.printed, |printed, output| {
+            let written = match output {
+                Output::Log(bytes) | Output::ErrorLog(bytes) => Written::Output(bytes),
+                Output::Note(Note::TestReport(bytes)) => Written::Report(bytes),
+                _ => return Some(printed),
+            };
+            watcher(printed, written).is_none().then_some(printed + written.bytes().len())
         })
     }
 

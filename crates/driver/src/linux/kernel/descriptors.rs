@@ -489,6 +489,7 @@ impl Kernel {
                 file.edges += 1;
                 counter.write(bytes)
             }
+            Object::Pseudo(PseudoFile::Report) => self.write_report(bytes),
             Object::Pseudo(_) => Ok(bytes.len() as i64),
             Object::File(_) => self.write_file(handle, bytes, None),
             Object::Unix(_) | Object::PipeReader(_) | Object::Poller(_) => fail(libc::EINVAL),

@@ -109,6 +109,7 @@ impl Kernel {
             return fail(libc::E2BIG);
         }
         self.remove_loader_hooks(&mut command.variables);
+        self.load_reporter(&path, &mut command);
         for descriptor in self.process().descriptors.closed_on_exec() {
             // The flag outlives a closed descriptor.
             let _ = self.close(descriptor as i32);

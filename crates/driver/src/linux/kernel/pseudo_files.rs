@@ -8,6 +8,7 @@ use super::Kernel;
 use super::call::{Outcome, Stores, fail};
 use super::descriptors::Object;
 use super::machine::Machine;
+use super::user_program::REPORT_DEVICE;
 use crate::linux::processor::SERVER_FILES;
 
 const TEXTS: &[(&str, &str)] = &[
@@ -26,6 +27,8 @@ pub(super) enum PseudoFile {
     Null,
     Zero,
     Random,
+    /// A test runner's reporter writes here.
+    Report,
     Text {
         bytes: Vec<u8>,
         offset: u64,
@@ -42,7 +45,7 @@ fn owns(path: &str) -> bool {
 impl PseudoFile {
     pub(super) fn file_type(&self) -> u32 {
         match self {
-            Self::Null | Self::Zero | Self::Random => libc::S_IFCHR,
+            Self::Null | Self::Zero | Self::Random | Self::Report => libc::S_IFCHR,
             Self::Text { .. } => libc::S_IFREG,
             Self::Directory(_) => libc::S_IFDIR,
         }
@@ -56,7 +59,7 @@ impl PseudoFile {
         stores: &mut Stores,
     ) -> Outcome {
         match self {
-            Self::Null => Ok(0),
+            Self::Null | Self::Report => Ok(0),
             Self::Zero => {
                 stores.put(address, &vec![0; length]);
                 Ok(length as i64)
@@ -89,6 +92,7 @@ impl Kernel {
         Ok(Object::Pseudo(match path.as_str() {
             "/dev/stderr" if self.is_user_program() => return Ok(Object::ErrorLog),
             "/dev/zero" if self.is_user_program() => PseudoFile::Zero,
+            REPORT_DEVICE if self.is_user_program() => PseudoFile::Report,
             "/dev/stdout" | "/dev/stderr" => return Ok(Object::Log),
             "/dev/null" => PseudoFile::Null,
             "/dev/random" | "/dev/urandom" => PseudoFile::Random,

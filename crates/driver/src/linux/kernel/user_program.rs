@@ -8,6 +8,7 @@ mod host_disk;
 mod links;
 mod output;
 mod record_locks;
+mod reporter;
 mod system_files;
 
 use rcsim_binary::{FilesRead, Launch};
@@ -20,6 +21,7 @@ use super::machine::{MEMORY, USER_ID};
 use crate::linux::launcher::Surroundings;
 use crate::linux::overlay::Overlay;
 use crate::linux::processor::abi::*;
+pub(super) use reporter::REPORT_DEVICE;
 pub(in crate::linux) use system_files::{TEMPORARY_DIRECTORY, USER_NAME};
 
 /// The unit of `times`, in ns.
@@ -48,6 +50,9 @@ impl Kernel {
             locks: record_locks::RecordLocks::default(),
             printed: output::Printed::default(),
         });
+        if let Some(source) = &surroundings.reporter {
+            self.add_reporter(source);
+        }
         self.process_mut().directory.clone_from(&surroundings.directory);
         self.set_first_image(surroundings, launch);
         self.threads.schedule_at_random(launch.seed);

@@ -1,6 +1,6 @@
 //! Limits and watches what a program prints. The run keeps all of it, because an expectation may look for any part.
 
-use rcsim_binary::{BinaryError, Exit, OutputWatcher};
+use rcsim_binary::{BinaryError, Exit, OutputWatcher, Written};
 
 use crate::linux::kernel::Kernel;
 use crate::linux::kernel::call::{Outcome, Stop};
@@ -33,10 +33,19 @@ impl Kernel {
     }
 
     pub(in crate::linux::kernel) fn count_output(&mut self, bytes: &[u8]) -> Outcome<()> {
+        self.count(Written::Output(bytes))
+    }
+
+    pub(super) fn count_report(&mut self, bytes: &[u8]) -> Outcome<()> {
+        self.count(Written::Report(bytes))
+    }
+
+    fn count(&mut self, written: Written<'_>) -> Outcome<()> {
+        let bytes = written.bytes();
         let Some(printed) = self.user_program.as_mut().map(|program| &mut program.printed) else {
             return Ok(());
         };
-        printed.due_status = printed.due_status.or_else(|| printed.watcher.as_ref()?(printed.bytes, bytes));
+        printed.due_status = printed.due_status.or_else(|| printed.watcher.as_ref()?(printed.bytes, written));
         printed.bytes += bytes.len();
         printed.lines += bytes.split_inclusive(|&byte| byte == b'\n').count().max(1);
         let amount = if printed.bytes > MOST_MIB << 20 {
