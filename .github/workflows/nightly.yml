@@ -22,7 +22,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:
-      - uses: actions/download-artifact@v5
+      - uses: actions/download-artifact@v8
         with:
           name: release
       - run: tar -xzf rcsim-x86_64-unknown-linux-gnu.tar.gz --strip-components 1
@@ -31,7 +31,7 @@ jobs:
           ./rcsim explore --seed $((GITHUB_RUN_NUMBER * 1000000)) --seeds 50000 --out found --format github || code=$?
           case $code in 0 | 1 | 3 | 5 | 6) ;; *) exit "$code" ;; esac
       - if: ${{ !cancelled() }}
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: sweep
           path: found
