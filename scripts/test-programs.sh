@@ -16,7 +16,7 @@ cd "$place"
 python3 -m venv python
 install=(python/bin/pip install --quiet --disable-pip-version-check)
 "${install[@]}" redis==8.2.1 'pytest==9.*'
-npm install --no-audit --no-fund --loglevel error --prefix . ioredis@6.2.0 bullmq@6.9.0 jest@30 mocha@11
+npm install --no-audit --no-fund --loglevel error --prefix . ioredis@6.2.0 bullmq@6.9.0 jest@30 mocha@12
 patch --quiet --output confirmed-jobs.mjs jobs.mjs confirm.patch
 
 # expect STATUS TEXT SCENARIO PROGRAM...
@@ -79,12 +79,7 @@ grep --quiet '^  also: test_counters.py > test_visits$' report || { cat report &
 search 1 "queued twice" --port 7000 -- node mail.test.mjs
 DEDUPLICATE=1 search 5 "no certain bug" --port 7000 --env DEDUPLICATE -- node mail.test.mjs
 
-mkdir counters
-for name in apples pears plums; do cp counter.spec.cjs "counters/$name.spec.js"; done
-for runner in jest mocha; do
-  search 1 "what follows the test with the fault" --fail-on wrong --shard 2/99 -- "node_modules/.bin/$runner" counters
-  grep --quiet '^  in counters/.*[.]spec[.]js > a counter .* counts once, when the reply is lost' report || { cat report && exit 1; }
-done
+"$root/scripts/test-node-runners.sh" node_modules
 
 if [[ ${1:-} == --measure ]]; then
   "${install[@]}" valkey-glide==2.6.2

@@ -54,10 +54,12 @@ fn a_finding_without_a_replay_says_why() {
     );
     bash(&folder, &format!("rcsim test --expect known --html accepted.html {SEARCH} || true"), 0);
     bash(&folder, "rcsim merge part --out whole --html merged.html", 1);
+    bash(&folder, &format!("rcsim test --resume part --budget 0s --html late.html {SEARCH}"), 1);
     for (page, why) in [
         (piped.stdout, "this page was not written to a file"),
         (read(&folder.join("accepted.html")), "the finding is accepted"),
         (read(&folder.join("merged.html")), "a merge starts no program"),
+        (read(&folder.join("late.html")), "the --budget was used up"),
     ] {
         assert!(page.contains(&format!("No replay: {why}")) && link_in(&page).is_none(), "{page}");
     }

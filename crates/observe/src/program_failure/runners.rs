@@ -31,7 +31,7 @@ pub(super) fn failed_tests(lines: &[&str]) -> Vec<ProgramFailure> {
             .extend(failure.map(|it| ProgramFailure { span: at..end, ..of_test(it, name.trim(), runner) }));
     }
     if failures.is_empty() {
-        failures.extend(lines.iter().filter_map(|line| pytest_summary(line)));
+        failures = pytest_without_tracebacks(lines);
     }
     if failures.is_empty() {
         failures = mocha_tests(lines);
@@ -60,8 +60,10 @@ fn read(runner: TestRunner, lines: &[&str]) -> Option<ProgramFailure> {
 
 fn heading<'a>(lines: &[&'a str], at: usize) -> Option<(&'a str, TestRunner)> {
     let line = lines[at].trim_start();
-    if line.starts_with('_') && line.ends_with('_') && line.contains(char::is_alphanumeric) {
-        return Some((line.trim_matches('_').strip_prefix(' ')?.strip_suffix(' ')?, TestRunner::Pytest));
+    // The plugin pytest-sugar draws its lines with the second.
+    let bars = ['_', '―'];
+    if line.starts_with(bars) && line.ends_with(bars) && line.contains(char::is_alphanumeric) {
+        return Some((line.trim_matches(bars).strip_prefix(' ')?.strip_suffix(' ')?, TestRunner::Pytest));
     }
     // A `#` in a name is escaped, so only a directive has a space before it.
     if let Some(rest) = line.strip_prefix("not ok ").filter(|it| !it.contains(" # TODO")) {
@@ -113,6 +115,25 @@ fn pytest(lines: &[&str]) -> Option<ProgramFailure> {
         details: trimmed(&mut source.into_iter().chain(lines[first + 1..=last].iter().map(|it| &it[1..]))),
         ..ProgramFailure::saying(&lines[first][1..])
     })
+}
+
+/// A summary cuts its message at the width of a terminal. `--tb=line` has printed each in full before, in the same order.
+fn pytest_without_tracebacks(lines: &[&str]) -> Vec<ProgramFailure> {
+    let summaries = Vec::from_iter(lines.iter().filter_map(|line| pytest_summary(line)));
+    let section = lines.iter().skip_while(|line| line.trim_matches('=') != " FAILURES ").skip(1);
+    let located = Vec::from_iter(section.take_while(|line| !line.starts_with("===")).filter_map(|line| {
+        let place = place_at_start(line).filter(|it| it.contains(".py:") && !it.starts_with("E  "))?;
+        Some(ProgramFailure { place: Some(place), ..ProgramFailure::saying(line.split_once(": ")?.1) })
+    }));
+    if located.len() != summaries.len() {
+        return summaries;
+    }
+    let named = |(failure, summary): (ProgramFailure, ProgramFailure)| ProgramFailure {
+        test: summary.test,
+        address: summary.address,
+        ..failure
+    };
+    located.into_iter().zip(summaries).map(named).collect()
 }
 
 /// All that `--tb=no` leaves.

@@ -33,6 +33,18 @@ lock.NotOwned: gone
 }
 
 #[test]
+fn pytest_is_understood_with_one_line_for_each_failure_and_with_sugar() {
+    let summary = "=== short test summary info ===\nFAILED t.py::test_a - Co...\n";
+    let one_line = "=== FAILURES ===\nE   ConnectionError: reset\n/p/t.py:2: ConnectionError: reset\n";
+    let sugar =
+        "――― test_a ―――\nE       ConnectionError: reset\n\n/p/t.py:2: ConnectionError\n t.py ⨯  50% █\n";
+    for details in [one_line, sugar] {
+        check(&format!("{details}{summary}"), &["test_a|ConnectionError: reset|/p/t.py:2|false"]);
+    }
+    check(&format!("{one_line}/p/t.py:3: logged\n{summary}"), &["test_a|Co...||false"]);
+}
+
+#[test]
 fn places_on_windows_are_found_too() {
     let python = r#"Traceback (most recent call last):
   File "C:\a\job.py", line 7, in <module>

@@ -1,8 +1,11 @@
 //! Reads what the program has printed. No other part of the judge does, and nothing here can make or excuse a bug.
 
+use std::borrow::Cow;
+
 use rcsim_observe::program_failure::{FailureKind, ProgramFailure, TestRunner, without_colours};
 use rcsim_observe::summary::{ProgramRun, Said};
 use rcsim_report::rounded;
+use serde_json::Value;
 
 use super::errors::defeats;
 use super::facts::Evidence;
@@ -26,7 +29,7 @@ pub(super) struct Output<'a> {
 
 impl<'a> Output<'a> {
     pub(super) fn of(run: &'a Observed) -> Output<'a> {
-        let text = run.ending.output().unwrap_or_default();
+        let text = &*without_go_events(run.ending.output().unwrap_or_default());
         let mut failures = ProgramFailure::all_in(text);
         let mut printed = Vec::new();
         // A script may have ignored the runner's failure, or have tried it again.
@@ -41,7 +44,13 @@ impl<'a> Output<'a> {
             failures.splice(..0, report.failures());
         }
         if failures.iter().all(|it| !it.is_assertion) {
-            failures.extend(ProgramFailure::last_assertion_in(text));
+            let mut logged = ProgramFailure::last_assertion_in(text);
+            // A promise library may only log an assertion, and let its test time out. That test is then known.
+            if let (Some(logged), [only]) = (&mut logged, &report.failures()[..]) {
+                logged.test.clone_from(&only.test);
+                logged.address.clone_from(&only.address);
+            }
+            failures.extend(logged);
         }
         // The last line of a program that still runs is no failure.
         if run.ending.is_hang() {
@@ -139,6 +148,18 @@ impl<'a> Output<'a> {
             None => summary.programs.is_empty().then_some(summary.sim_ns),
         }
     }
+}
+
+/// `go test -json` wraps each piece of its usual output in an event.
+fn without_go_events(output: &str) -> Cow<'_, str> {
+    if !output.contains(r#""Action":"output""#) {
+        return Cow::Borrowed(output);
+    }
+    let unwrapped = |line: &str| match serde_json::from_str::<Value>(line) {
+        Ok(event) if event["Action"].is_string() => event["Output"].as_str().unwrap_or_default().to_owned(),
+        _ => line.to_owned(),
+    };
+    Cow::Owned(output.split_inclusive('\n').map(unwrapped).collect())
 }
 
 /// A test runner may print a failure long after it has occurred, so only its mark for the failed test counts.

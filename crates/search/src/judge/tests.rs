@@ -2,6 +2,7 @@
 
 mod cases;
 pub(crate) mod records;
+mod reports;
 
 use proptest::prelude::*;
 use proptest::test_runner::{Config, RngSeed};

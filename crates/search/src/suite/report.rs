@@ -54,8 +54,12 @@ pub fn reporter_source(after_failure: AfterFailure) -> String {
 impl TestReport {
     /// It is empty if no runner has loaded the reporter.
     pub(crate) fn of(run: &Summary) -> TestReport {
-        let lines = run.judgement().applications().iter().flat_map(|it| &it.test_report);
-        TestReport { events: lines.map(|(at_ns, line)| (*at_ns, Event::read(line))).collect() }
+        let applications = run.judgement().applications().iter();
+        TestReport { events: applications.flat_map(|it| TestReport::read(&it.test_report).events).collect() }
+    }
+
+    pub(super) fn read(lines: &[(u64, Vec<u8>)]) -> TestReport {
+        TestReport { events: lines.iter().map(|(at_ns, line)| (*at_ns, Event::read(line))).collect() }
     }
 
     pub(crate) fn is_empty(&self) -> bool {

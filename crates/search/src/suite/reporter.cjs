@@ -318,7 +318,8 @@ function followMocha(runner, report) {
   });
   runner.on("pending", (/** @type {any} */ test) => (begun += test === runner.test ? 0 : 1));
   runner.on("pass", (/** @type {any} */ test) => (ended = test));
-  runner.on("fail", (/** @type {any} */ runnable, /** @type {any} */ error) => {
+  // Mocha's own reporters turn the compared values into texts.
+  runner.prependListener("fail", (/** @type {any} */ runnable, /** @type {any} */ error) => {
     const isHook = runnable.type === "hook";
     if (isHook && runnable.title.startsWith('"after')) {
       report.hasTeardownTimedOut ||= /^timeout of \d+ms exceeded/i.test(error?.message);

@@ -64,6 +64,42 @@ fn a_run_of_jest_ends_with_its_file_and_one_of_mocha_or_unittest_after_the_teard
     }
 }
 
+/// The lines of a report with these events, of which a single letter stands for a passed test.
+fn report(events: &str) -> Vec<(u64, Vec<u8>)> {
+    let line = |event: &str| match event.len() {
+        1 => format!(r#"{{"event":"passed","file":"t.js","names":["{event}"]}}"#),
+        _ => format!(r#"{{"event":"{event}"}}"#),
+    };
+    events.split(' ').zip(0..).map(|(event, at)| (at * 1_000_000_000, line(event).into_bytes())).collect()
+}
+
+#[test]
+fn a_reported_run_ends_with_its_test_whatever_is_printed() {
+    let suite = Arc::new(Suite::reported(&TestReport::read(&report("started a b c d"))).unwrap());
+    for (events, end) in [("started a b c", Some(2)), ("started a failed b c", None), ("started b a c", None)]
+    {
+        let mut watch = suite.watch(suite.results_covering(1_500_000_000));
+        let mut position = 0;
+        let found = report(events).iter().position(|(_, line)| {
+            let text = b"  1) a\nPASS t.js\n";
+            assert_eq!(watch.read(position, text), None);
+            position += text.len();
+            let status = watch.read_report(position, line);
+            assert_eq!(watch.read_report(position, line), status);
+            position += line.len();
+            status == Some(0)
+        });
+        assert_eq!(found, end, "{events}");
+    }
+}
+
+#[test]
+fn a_report_that_leaves_a_doubt_is_no_suite() {
+    for events in ["started a concurrent b", "started a started b", "started a failed", "a b"] {
+        assert!(Suite::reported(&TestReport::read(&report(events))).is_none(), "{events}");
+    }
+}
+
 #[test]
 fn vitest_5_may_print_a_result_later_than_its_predecessors() {
     let output = |version| format!(" RUN  v{version} /p\n{}", "| ✓ a 0ms\n|| ✓ b 0ms\n| ✓ c 290ms\n");

@@ -3,11 +3,11 @@
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { connect } from "node:net";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { describe, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 
@@ -148,6 +148,22 @@ test("a platform without a binary is named", (context) => {
   context.after(() => Object.defineProperty(process, "arch", arch));
   Object.defineProperty(process, "arch", { ...arch, value: "abacus" });
   assert.throws(findBinary, /no rcsim for \w+-abacus, only for \w+-\w+; released packages .* clone .* set RCSIM_BINARY/);
+});
+
+test("a binary for another C library is named", { skip: process.platform !== "linux" }, (context) => {
+  const folder = mkdtempSync(join(tmpdir(), "rcsim-test-"));
+  context.after(() => rmSync(folder, { recursive: true }));
+  const platform = dirname(findBinary());
+  cpSync(join(platform, "..", "..", "dist"), join(folder, "dist"), { recursive: true });
+  const binary = join(folder, "binaries", basename(platform), "rcsim");
+  mkdirSync(dirname(binary), { recursive: true });
+  const copy = createRequire(import.meta.url)(join(folder, "dist", "binary.js"));
+  const bytes = readFileSync(findBinary());
+  writeFileSync(binary, bytes);
+  assert.equal(copy.findBinary(), binary);
+  bytes.write("/ld-other", bytes.indexOf("/ld-linux"));
+  writeFileSync(binary, bytes);
+  assert.throws(copy.findBinary, /cannot start, because it needs \S+ld-other\S+; .* musl .* set RCSIM_BINARY/);
 });
 
 test("a server that has ended is named as the cause, with its last output", async (context) => {

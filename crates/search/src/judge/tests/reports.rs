@@ -1,0 +1,115 @@
+//! Runs whose test runner has written a report.
+
+use serde_json::{Value, json};
+
+use super::*;
+use crate::{Extent, Failure};
+
+const SECOND_NS: u64 = 1_000_000_000;
+
+/// The runner starts at time 0, and has these events at `at_ns`.
+fn reporting(mut run: Observed, runner: &str, events: &[Value], at_ns: u64) -> Observed {
+    let mut application = run.summary.judgement().applications()[0].clone();
+    let started = (0, json!({ "event": "started", "runner": runner }).to_string().into_bytes());
+    let later = events.iter().map(|event| (at_ns, event.to_string().into_bytes()));
+    application.test_report = [started].into_iter().chain(later).collect();
+    run.summary.names.judgement =
+        Some(run.summary.judgement().clone().of_applications(vec![application]).into());
+    run
+}
+
+fn failed(test: &str, class: &str) -> Value {
+    json!({
+        "event": "failed", "file": "t/cart.js", "names": ["cart", test], "class": class, "message": "no",
+        "frames": "    at send (/p/node_modules/client.js:7:1)",
+    })
+}
+
+fn failure_of(rule: &str, output: &str, runner: &str, events: &[Value]) -> Failure {
+    let case = case_of(rule);
+    let run = reporting(observed(&[case.fault], case.record, output), runner, events, 0);
+    case.judge(&run, &case.control_run(), Backend::Model).failure().unwrap().clone()
+}
+
+#[test]
+fn the_report_gives_the_file_the_name_and_the_values() {
+    let mut event = failed("sums", "AssertionError");
+    event["expected"] = "1".into();
+    event["actual"] = "2".into();
+    let failure = failure_of("nothing-to-cope", "1 failing", "mocha", &[event]);
+    assert_eq!(failure.id, "wrong result: t/cart.js > cart > sums: AssertionError: no");
+    assert_eq!(failure.line, "AssertionError: no: Expected: 1, Received: 2");
+}
+
+#[test]
+fn a_line_for_the_printed_failure_accepts_the_reported_one() {
+    let printed = "FAIL t/cart.js\n  ● cart › sums\n\n    assert.equal(received, expected)\n";
+    let failure = failure_of("nothing-to-cope", printed, "jest", &[failed("sums", "AssertionError")]);
+    assert_eq!(failure.id, "wrong result: t/cart.js > cart › sums: AssertionError: no");
+    for (test, is_accepted) in
+        [("t/cart.js > cart › sums", true), ("cart › sums", true), ("cart › adds", false)]
+    {
+        let line = format!("wrong result: {test}: assert.equal(received, expected)");
+        assert_eq!(Accepted::parse(&line).unwrap().covers(&failure), is_accepted, "{line}");
+    }
+}
+
+#[test]
+fn a_run_is_named_after_the_first_test_that_has_not_just_given_up() {
+    for (classes, test) in [
+        (["TypeError", "AssertionError"], "first"),
+        (["Error", "AssertionError"], "second"),
+        (["Error", "Error"], "first"),
+    ] {
+        let events = [failed("first", classes[0]), failed("second", classes[1])];
+        let failure = failure_of("nothing-to-cope", "2 failing", "mocha", &events);
+        assert_eq!(failure.test, Some(format!("cart > {test}")), "{classes:?}");
+    }
+}
+
+#[test]
+fn a_logged_assertion_belongs_to_the_only_failed_test() {
+    let output = format!("Unhandled rejection {CHECK}\n    at a.js:1:1\n");
+    let failure = failure_of("gave-up", &output, "mocha", &[failed("sums", "Error")]);
+    assert_eq!(failure.id, format!("review: t/cart.js > cart > sums: {CHECK}"));
+}
+
+#[test]
+fn the_report_shows_whether_the_test_went_on_after_an_error() {
+    let case = case_of("went-on");
+    for (failed_ns, rule) in [(0, "gave-up"), (100 * SECOND_NS, "went-on")] {
+        let run = observed(&[case.fault], case.record, "1 failed");
+        let run = reporting(run, "jest", &[failed("sums", "Error")], failed_ns);
+        assert_eq!(rule_of(&case.judge(&run, &case.control_run(), Backend::Model)), rule);
+    }
+}
+
+#[test]
+fn a_run_with_skipped_tests_is_blamed_only_for_harm_that_the_whole_run_has_too() {
+    let hang = case_of("never-ends");
+    let ends = |output: &str| observed(&[hang.fault], hang.record, output);
+    let stopped = [failed("sums", "Error"), json!({ "event": "stopped" })];
+    let stuck = [&stopped[..], &[json!({ "event": "stuck" })]].concat();
+    for (first, events, whole, is_hang) in [
+        (HANGS, &stopped[..], ERROR, false),
+        (HANGS, &stopped[..], HANGS, true),
+        (ERROR, &stuck[..], HANGS, true),
+        (ERROR, &stuck[..], ERROR, false),
+        (ERROR, &stopped[..], HANGS, false),
+    ] {
+        let result = records::search_of(hang.calm).inject(0, &mut |_, extent| match extent {
+            Extent::Unstopped => Ok(ends(whole)),
+            _ => Ok(reporting(ends(first), "jest", events, 0)),
+        });
+        assert_eq!(rule_of(&result) == "never-ends", is_hang, "{first:?} {events:?} {whole:?}");
+    }
+}
+
+#[test]
+fn the_json_of_go_is_read_like_its_text() {
+    let lines = ["=== RUN   TestA\n", "    a_test.go:23: ", "EOF\n", "--- FAIL: TestA (0.00s)\n"];
+    let events = lines.map(|line| format!("{}\n", json!({ "Action": "output", "Output": line })));
+    let output = events.concat() + r#"{"Action":"fail","Package":"shop"}"#;
+    let result = failure_in("nothing-to-cope", &output);
+    assert_eq!(result.failure().unwrap().id, "wrong result: a_test.go > TestA: EOF");
+}
