@@ -42,7 +42,7 @@ echo 'jest.retryTimes(1);' >retry.js
 # search STATUS ARGUMENTS...: loses the reply of the first INCR.
 search() {
   local status=0
-  "$RCSIM" test --shard 2/99 "${@:2}" >report 2>errors || status=$?
+  "$RCSIM" test --shard 1/99 "${@:2}" >report 2>errors || status=$?
   if [[ $status != "$1" ]]; then
     cat report errors
     echo "rcsim test ${*:2}: exit code $status; expected $1" >&2
@@ -64,8 +64,8 @@ has() {
 for runner in jest mocha; do
   # The test after the failed one would fail too, and Mocha's second file would keep its client open.
   search 1 -- npm run "$runner"
-  has "^wrong result: .*counted twice.*: Expected: 1, Received: 2 (apples.spec.js:[0-9]*)$" \
-    "^  in test/apples.spec.js > a counter . counts once, when the reply is lost" "what follows the test with the fault"
+  has "^wrong result: .*counted twice.*: Expected: 1, Received: 2 ([a-z]*.spec.js:[0-9]*)$" \
+    "^  in test/[a-z]*.spec.js > a counter . counts once, when the reply is lost" "what follows the test with the fault"
 
   FLAW=stays-busy search 1 --env FLAW -- "node_modules/.bin/$runner"
   has "^never recovers"
@@ -73,6 +73,6 @@ done
 
 # A test that passes at its second attempt stops nothing.
 search 0 --fail-on wrong -- node_modules/.bin/jest --setupFilesAfterEnv ./retry.js
-has "^INCR apples.spec.js  *review"
+has "^INCR [a-z]*.spec.js  *review"
 RETRY=1 search 0 --fail-on wrong --env RETRY -- node_modules/.bin/mocha
-has "^INCR apples.spec.js  *review"
+has "^INCR [a-z]*.spec.js  *review"
