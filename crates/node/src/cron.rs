@@ -82,7 +82,7 @@ impl Node {
         if !self.can_skip_cron_work() {
             return self.tick_all_parts(cx);
         }
-        self.server.sample(cx.now_ms, self.data.keyspace().memory());
+        self.server.sample(cx.now_ms, self.data.allocated_memory());
         if self.timer.is_tenth {
             self.with_cluster(|cluster, host| cluster.cron(host, cx));
         }
@@ -101,7 +101,7 @@ impl Node {
         if self.server.end_shutdown_wait(&self.data, cx.clock) {
             return self.save_for_shutdown(cx);
         }
-        self.server.sample(cx.now_ms, self.data.keyspace().memory());
+        self.server.sample(cx.now_ms, self.data.allocated_memory());
         let (server, parts) = &mut self.split_server();
         server.close_idle_clients(parts, cx);
         if self.server.has_waiting_clients() {

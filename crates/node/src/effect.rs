@@ -164,6 +164,14 @@ pub enum BulkTask {
     Free,
     /// Frees a part of the old data before a full sync.
     Flush,
+    /// Frees it for FLUSHALL, FLUSHDB or CLUSTER FLUSHSLOT.
+    FlushCommand,
+    /// Frees it because a replica becomes an empty master.
+    Reset,
+    /// Has a background thread free it. A real server keeps the client waiting meanwhile, and the model does not (DV-135).
+    AwaitedFlush,
+    /// Deletes it because its slots are not this node's. The model takes no time for that.
+    Discard,
 }
 
 /// The effects of one input.

@@ -86,6 +86,15 @@ impl Node {
         self.cluster.note_unsent(link, bytes);
     }
 
+    /// Counts the send buffers of all links towards `maxmemory`, and returns their memory in bytes (LK-9).
+    pub fn charge_link_memory(&mut self) -> u64 {
+        let bytes = self.cluster.link_memory();
+        if self.data.set_link_memory(bytes) {
+            self.wake();
+        }
+        bytes
+    }
+
     /// Prefetches the fields that [`Node::prefetch`] reads, as an earlier stage of prefetching.
     #[inline(always)]
     pub fn prefetch_tables(&self) {

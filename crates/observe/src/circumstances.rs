@@ -31,6 +31,10 @@ pub struct Circumstances {
     pub listed_owners: Vec<(Slot, NodeIx)>,
     /// Where and when reads were stale. A run that keeps no records has none.
     pub stale_series: Vec<StaleSeries>,
+    /// The periods in which bus messages piled up in a node's memory, in order of their start.
+    pub link_backlogs: Vec<LinkBacklog>,
+    /// The known differences from real servers that the run has touched, each at most once.
+    pub differences: Vec<KnownDifference>,
 }
 
 impl Circumstances {
@@ -44,6 +48,8 @@ impl Circumstances {
         current_epochs: Vec::new(),
         listed_owners: Vec::new(),
         stale_series: Vec::new(),
+        link_backlogs: Vec::new(),
+        differences: Vec::new(),
     };
 
     /// Those of a finished run.
@@ -55,6 +61,66 @@ impl Circumstances {
     pub fn attach_to(self, judgement: Judgement) -> Judgement {
         Judgement { circumstances: self, ..judgement }
     }
+}
+
+/// A period in which a node kept at least [`LinkBacklog::SMALLEST`] bytes of bus messages that it could not send.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub struct LinkBacklog {
+    /// The node.
+    pub node: Place,
+    /// The receiver of its longest queue at the peak; `None` if no node has that address.
+    pub peer: Option<Place>,
+    /// The most memory that the messages took, in bytes.
+    pub peak_bytes: u64,
+    /// When they were first measured, in ns.
+    pub from_ns: u64,
+    /// When they were last measured, in ns.
+    pub until_ns: u64,
+}
+
+impl LinkBacklog {
+    /// Less memory is not recorded, in bytes.
+    pub const SMALLEST: u64 = 1_000_000;
+}
+
+/// An item of `docs/differences.md`, with the first occasion on which a run has touched it.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub enum KnownDifference {
+    /// A node deleted data of real size in no time, because their slots were not its own.
+    InstantDeletion {
+        /// The node.
+        node: Place,
+        /// The keys.
+        keys: u64,
+    },
+    /// A node flushed data of real size without the wait that a real server imposes on the client.
+    InstantFlush {
+        /// The node.
+        node: Place,
+        /// The time that freeing them takes, in ns.
+        needs_ns: u64,
+    },
+    /// A master fetched slots over a slow link.
+    FetchOverSlowLink {
+        /// The mean one-way latency, in ns.
+        latency_ns: u64,
+    },
+    /// A node reached a `maxmemory` of which an empty real server needs a large part.
+    TinyMaxmemory {
+        /// The node.
+        node: Place,
+        /// The limit, in bytes.
+        limit: u64,
+    },
+    /// Many nodes of a very large cluster were suspected, which keeps real nodes busy.
+    ProcessorTime,
+    /// A timeline entry expects the exact reply of a command whose output differs by design.
+    ExpectedReply {
+        /// The entry's id.
+        entry: String,
+        /// The command's name.
+        command: String,
+    },
 }
 
 /// Stale reads that one node has answered without a long break.
@@ -109,6 +175,10 @@ pub enum BlockCause {
     },
     /// A replica frees its old data before it loads its master's snapshot.
     Flush,
+    /// FLUSHALL, FLUSHDB or CLUSTER FLUSHSLOT frees data of real size.
+    FlushCommand,
+    /// A replica frees its data, because a command such as CLUSTER RESET makes it an empty master.
+    Reset,
     /// A snapshot in the main thread, as for SAVE.
     Save,
     /// The final snapshot of a shutdown.

@@ -15,7 +15,7 @@ use rcsim_protocol::SlotSet;
 use crate::judgement::Judgement;
 use crate::record::Place;
 use crate::summary::Summary;
-pub use advice::{TrialCost, TriedChange};
+pub use advice::{SlowerDisk, TrialCost, TrialOutage, TriedChange};
 pub use aftermath::{
     Evictions, FailedOperation, FailingClient, OpenSlot, OperationFailure, Repair, RepairStep,
 };
@@ -65,6 +65,8 @@ pub struct Impact {
     pub has_client_writes: bool,
     /// The largest group of elections that competed for the same votes.
     pub competing_elections: Option<CompetingElections>,
+    /// What a slower disk made of those elections; `None` if none was tried.
+    pub slower_disk: Option<SlowerDisk>,
     /// The keys that masters have evicted; `None` if there are none.
     pub evictions: Option<Evictions>,
     /// The slots that a running master still migrates or imports at the end, in ascending order.
@@ -108,6 +110,7 @@ impl Impact {
             has_background_writes: false,
             has_client_writes: false,
             competing_elections: None,
+            slower_disk: None,
             advice: None,
             judged_by_ns: None,
         };

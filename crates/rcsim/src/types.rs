@@ -12,7 +12,7 @@ pub use rcsim_observe::event::Topic;
 pub use rcsim_observe::impact::{
     CompetingElections, DataLoss, DownCause, DownPhase, Downtime, Evictions, FailedOperation, FailingClient,
     FaultImpact, FaultOutcome, Impact, KeyCount, Latency, OpenSlot, OperationFailure, Repair, RepairStep,
-    RequestInterval, Requests, ShardDowntime, TrialCost, TriedChange,
+    RequestInterval, Requests, ShardDowntime, SlowerDisk, TrialCost, TrialOutage, TriedChange,
 };
 pub use rcsim_observe::reason::{
     AddressSource, Arrival, BindCause, CannotFailover, CloseCause, DamageCause, DataSource, Departure,

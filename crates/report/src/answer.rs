@@ -8,19 +8,25 @@
 //! | `lost` | lost writes, and lost and evicted keys |
 //! | `causes` | the words for the causes of outages |
 //! | `faults` | the table with the cost of each fault |
+//! | `elections` | competing elections, and their result on a slower disk |
+//! | `link_backlogs` | the bus messages that piled up in a node |
+//! | `differences` | the known differences from real servers that the run has touched |
 //! | `short` | the rows of a report on one screen |
 //! | `json` | the figures and the lines as JSON |
 
 pub(crate) mod causes;
+mod differences;
 mod downtime;
+mod elections;
 mod faults;
 mod json;
+pub(crate) mod link_backlogs;
 mod lost;
 mod short;
 mod writes;
 
 use litemap::LiteMap;
-use rcsim_observe::impact::{CompetingElections, SLOW_REQUEST_NS};
+use rcsim_observe::impact::SLOW_REQUEST_NS;
 use rcsim_observe::{Impact, JudgedFacts, Place, Summary};
 use rcsim_protocol::phrases::{agreeing, counted_with_commas, enumerated, with_commas};
 
@@ -112,7 +118,8 @@ pub fn rows(run: &Summary, has_details: bool) -> Vec<AnswerRow> {
 fn occasional_rows(run: &Summary, has_details: bool) -> Vec<AnswerRow> {
     let mut rows =
         Vec::from_iter([evicted(run), failed(run, has_details), healed(run)].into_iter().flatten());
-    rows.extend(crate::long_operations::rows(run).chain(crate::loops::row(run)).chain(elections(run)));
+    rows.extend(crate::long_operations::rows(run).chain(crate::loops::row(run)).chain(elections::row(run)));
+    rows.extend(link_backlogs::row(run).into_iter().chain(differences::row(run)));
     rows.extend(crate::applications::rows(run));
     rows
 }
@@ -197,13 +204,6 @@ fn worst_client(run: &Summary) -> Option<String> {
         busy.min_by_key(|(_, it)| u128::from(it.served) * 1_000_000 / u128::from(it.due()))?;
     let (share, missed) = (percent(worst.served, worst.due()), with_commas(worst.not_served()));
     Some(format!("worst client: {}, {share} served; {missed} not served", run.names.client(client)))
-}
-
-fn elections(run: &Summary) -> Option<AnswerRow> {
-    let CompetingElections { shards, first_ns, last_ns, .. } = Impact::of(run).competing_elections?;
-    let (within, at) = (rounded(last_ns - first_ns), stamp(first_ns, second_digits(run)));
-    let line = format!("{shards} shards competed for votes within {within}, from {at}");
-    Some(AnswerRow::new("elections", Style::Doubt, line).with([MILLISECONDS_DECIDE.to_owned()]))
 }
 
 fn failed(run: &Summary, has_details: bool) -> Option<AnswerRow> {

@@ -127,6 +127,8 @@ fn activity(run: &Summary, cause: BlockCause) -> String {
             return format!("in moving the {} key of slot {slot}", size_in_words(bytes));
         }
         BlockCause::Flush => "in flushing the old data for a full sync (replica-lazy-flush no)",
+        BlockCause::FlushCommand => "in flushing the data without ASYNC",
+        BlockCause::Reset => "in flushing the data for a reset",
         BlockCause::Save => "in a foreground save",
         BlockCause::LastSave => "in the final save of a shutdown",
         BlockCause::Script => "by a script",

@@ -85,7 +85,7 @@ fn operation_name(cause: BlockCause) -> Option<&'static str> {
     match cause {
         BlockCause::Fork => Some("fork"),
         BlockCause::BigKey { .. } => Some("big-key"),
-        BlockCause::Flush => Some("flush"),
+        BlockCause::Flush | BlockCause::FlushCommand | BlockCause::Reset => Some("flush"),
         BlockCause::Save => Some("save"),
         BlockCause::LastSave => Some("last-save"),
         _ => None,

@@ -207,6 +207,7 @@ impl ImpactMeter {
             has_background_writes: world.scenario().data().is_some_and(has_writes),
             has_client_writes: judge.ledger().has_client_writes(),
             competing_elections: self.elections.largest(),
+            slower_disk: None,
             repairs: None,
             advice: None,
             judged_by_ns: None,

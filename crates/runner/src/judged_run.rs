@@ -7,6 +7,7 @@
 //! If an event and a deadline have the same time, an invariant is judged after the event, and an expectation before it:
 //! a fault that begins at the end of a time limit must not count against that limit.
 
+mod differences;
 mod final_views;
 mod period;
 mod stale_series;

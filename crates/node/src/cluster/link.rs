@@ -59,7 +59,7 @@ impl Link {
 pub(crate) struct Links {
     places: Vec<(NonZeroU32, Option<Link>)>,
     free: Vec<u32>,
-    /// The bytes in each link's send buffer, by table index. Kept apart, because few clusters limit the send buffer.
+    /// The bytes in each link's send buffer, by table index. Kept apart, because nearly all of them are empty.
     unsent: LiteMap<u32, u32>,
 }
 
@@ -180,6 +180,13 @@ impl Cluster {
                 links.unsent.insert(link.slot, u32::try_from(bytes).unwrap_or(u32::MAX));
             }
         }
+    }
+
+    /// The memory of the messages in all send buffers, in bytes (LK-9). Nearly all of them are broadcasts, so where links
+    /// share their messages, the longest queue holds those of the others (DV-134).
+    pub(crate) fn link_memory(&self) -> u64 {
+        let queues = self.links.unsent.values().copied().map(u64::from);
+        if self.has(Change::LinksShareMessages) { queues.max().unwrap_or(0) } else { queues.sum() }
     }
 
     /// Opens the outbound link to a node (CR-3). Messages can be queued on the link while it connects (LK-4).

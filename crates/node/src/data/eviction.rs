@@ -28,6 +28,8 @@ pub(crate) struct Eviction {
     is_limit_told: bool,
     /// The running command changed `maxmemory`, so eviction runs right after it (EV-7).
     pub(crate) is_due: bool,
+    /// The memory of the messages that wait on bus links, in bytes (LK-9).
+    link_memory: u64,
 }
 
 #[derive(Clone, Debug)]
@@ -75,10 +77,20 @@ fn evictable_keys(policy: MaxmemoryPolicy) -> Option<Among> {
 /// The memory that `maxmemory` limits. With data of real size that includes the backlog, but no output buffers beyond it.
 fn counted_memory(data: &Data) -> u64 {
     let backlog = data.replication.backlog.as_ref().filter(|_| !data.keyspace.bulk().is_zero());
-    data.keyspace.memory() + backlog.map_or(0, |backlog| backlog.len().min(data.settings.repl_backlog_size))
+    data.allocated_memory() + backlog.map_or(0, |backlog| backlog.len().min(data.settings.repl_backlog_size))
 }
 
 impl Data {
+    /// `used_memory`: the data, and the messages that wait on bus links.
+    pub(crate) fn allocated_memory(&self) -> u64 {
+        self.keyspace.memory() + self.eviction.link_memory
+    }
+
+    /// Sets the memory of the messages that wait on bus links. Returns whether it has changed.
+    pub(crate) fn set_link_memory(&mut self, bytes: u64) -> bool {
+        std::mem::replace(&mut self.eviction.link_memory, bytes) != bytes
+    }
+
     /// Evicts keys after a command or transaction that changed `maxmemory` (EV-7).
     pub(crate) fn evict_if_over_maxmemory(&mut self, cx: &mut Context<'_>) {
         if std::mem::take(&mut self.eviction.is_due) && self.exceeds_maxmemory() {

@@ -3,6 +3,7 @@
 //! Rules: RP-3, RP-5. A write is propagated as it was sent, unless its handler rewrites it, for example to make a TTL
 //! absolute. Several propagated commands of one execution are wrapped in MULTI and EXEC.
 
+use rcsim_protocol::bulk::Weight;
 use rcsim_protocol::served::Room;
 use rcsim_protocol::{Change, Command, Model, Reply};
 
@@ -13,6 +14,7 @@ use crate::data::chance::Chooser;
 use crate::data::commands::{KeyContext, functions, trim_slots};
 use crate::data::eviction::frequency_rules;
 use crate::data::keyspace::DatabaseId;
+use crate::effect::BulkTask;
 use crate::text::arguments::ReplyResult;
 
 /// The destinations of a propagated command. A script can change them with `redis.set_repl`.
@@ -48,8 +50,20 @@ pub(crate) struct Execution {
     pub(super) has_unreadable_keys: bool,
     /// The command has flushed keys, which concerns more than the keyspace.
     pub(super) flush: Option<Flush>,
+    /// The bulk that the command or transaction has deleted. The time for that passes when it ends.
+    pub(super) freed: Vec<(BulkTask, Weight)>,
     /// In a served cluster, the memory for the last command and for the blocked clients that it wakes.
     pub(super) room: Option<Room>,
+}
+
+impl Execution {
+    /// Blocks the process for the bulk that has been deleted.
+    #[inline]
+    pub(super) fn spend_time_on_freed(&mut self, cx: &mut Context<'_>) {
+        while let Some((task, weight)) = self.freed.pop() {
+            cx.work_on_bulk(task, weight);
+        }
+    }
 }
 
 /// The databases that a command has emptied.
@@ -154,6 +168,7 @@ impl Data {
 
     /// Propagates the writes of the command or transaction that just ended.
     pub(crate) fn end_execution(&mut self, cx: &mut Context<'_>) {
+        self.execution.spend_time_on_freed(cx);
         if self.execution.pending.is_empty() {
             return;
         }
@@ -200,6 +215,8 @@ impl Data {
                 None => _ = self.apply_write(command, clock),
             }
         }
+        // The time of a load depends only on the size of its files.
+        self.execution.freed.clear();
     }
 
     /// The number of commands that are queued for propagation.

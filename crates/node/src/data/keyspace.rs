@@ -527,10 +527,12 @@ impl Keyspace {
         self.total(|database| database.bytes)
     }
 
+    /// The [memory](Keyspace::memory) of a server without data, in bytes.
+    pub const EMPTY_MEMORY: u64 = 1_500_000;
+
     /// A rough estimate of the memory that a real server would use for this data, in bytes; for `maxmemory` only.
     pub fn memory(&self) -> u64 {
-        const EMPTY_SERVER: u64 = 1_500_000;
-        EMPTY_SERVER + self.data_size() + self.total(|database| database.bulk.memory)
+        Keyspace::EMPTY_MEMORY + self.data_size() + self.total(|database| database.bulk.memory)
     }
 
     /// The part of [`Keyspace::memory`] that an empty server does not use.

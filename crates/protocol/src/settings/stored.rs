@@ -96,8 +96,6 @@ stored! {
         "switch transparent huge pages off for the process";
     "lazyfree-lazy-user-del" = "no", YesNo, AtRunTime, Outside,
         "DEL frees memory in the background";
-    "lazyfree-lazy-user-flush" = "no", YesNo, AtRunTime, Outside,
-        "FLUSHALL frees memory in the background";
     "list-compress-depth" = "0", Count(0, I32), AtRunTime, Outside,
         "how many nodes at each end of a list stay uncompressed; 0 means all";
     "sanitize-dump-payload" = "no", Choice["no", "yes", "clients"], AtRunTime, Outside,

@@ -316,6 +316,8 @@ directives! {
         "expired keys are propagated as UNLINK instead of DEL (CF-42)";
     "lazyfree-lazy-server-del" => lazyfree_lazy_server_del: bool = "no", YesNo, AtRunTime, Live,
         "keys that SPOP or RESTORE delete are propagated as UNLINK instead of DEL, except in 7.0 (CF-42)";
+    "lazyfree-lazy-user-flush" => lazyfree_lazy_user_flush: bool = "no", YesNo, AtRunTime, Live,
+        "a flush without SYNC frees data of real size in the background (DV-135)";
     "lfu-log-factor" => lfu_log_factor: i32 = "10", Count(0, I32), AtRunTime, Live,
         "how slowly the LFU counter of a key grows with its accesses (EV-5)";
     "lfu-decay-time" => lfu_decay_time: i32 = "1", Count(0, I32), AtRunTime, Live,

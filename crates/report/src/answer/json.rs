@@ -43,6 +43,9 @@ pub fn to_json(run: &Summary) -> Value {
         "evicted_bytes": evicted.map(|it| it.bytes),
         "long_operations": crate::long_operations::json(run),
         "competing_elections": impact.competing_elections.map_or(0, |it| it.shards),
+        "slower_disk": super::elections::slower_disk_json(run),
+        "link_backlogs": super::link_backlogs::json(run),
+        "known_differences": super::differences::json(run),
         "open_slots": impact.open_slots.iter().map(|it| it.slot.number()).collect::<Value>(),
         "failed_operations": impact.failed_operations.iter().map(operation).collect::<Value>(),
         "failing_clients": impact.failing_clients.iter().map(|it| run.names.client(it.client)).collect::<Value>(),
@@ -122,6 +125,6 @@ fn over_time(impact: &Impact) -> Value {
     })
 }
 
-fn millis(ns: u64) -> Value {
+pub(super) fn millis(ns: u64) -> Value {
     millis_json(Millis::from_ns(ns))
 }

@@ -95,7 +95,7 @@ impl<'a> Silence<'a> {
             }
             BlockCause::Fsync(_) | BlockCause::Write(_) => fault(ActionKind::Disk),
             BlockCause::SlowLoop => fault(ActionKind::Slow),
-            BlockCause::Script | BlockCause::Command => {
+            BlockCause::Script | BlockCause::Command | BlockCause::FlushCommand | BlockCause::Reset => {
                 Execution::last(run, from_ns, &|it| match it.is_program() {
                     true => it.end_ns() >= from_ns,
                     false => it.kind.subject() == ActionSubject::Command && it.hits(place),

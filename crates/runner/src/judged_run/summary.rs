@@ -167,6 +167,8 @@ impl Collected {
             stale_series,
             blocks: view.blocks(),
             loads: view.loads(),
+            link_backlogs: view.link_backlogs(),
+            differences: super::differences::touched(world, view, &faults),
             values,
             bus_bytes: view.bus_byte_count(),
             current_epochs: final_views::current_epochs(&view),

@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 
 use rcsim_observe::audit::AuditReport;
+use rcsim_observe::circumstances::{KnownDifference, LinkBacklog};
 use rcsim_observe::summary::ProgramRun;
 use rcsim_observe::{
     Event, Fsync, MessageStep, Operation, Packet, Place, Receipt, Reconfiguration, Record, RecordedWrite,
@@ -85,6 +86,10 @@ pub(crate) struct Journal {
     pub(crate) audit_reports: Vec<(usize, AuditReport)>,
     /// Settings that CONFIG SET has changed but the simulation ignores, without duplicates.
     pub(crate) settings_without_effect: Vec<&'static str>,
+    /// The periods in which bus messages have piled up in a node, since the start of the run.
+    pub(crate) link_backlogs: Vec<LinkBacklog>,
+    /// The known differences from real servers that simulated nodes have touched, each at most once.
+    pub(crate) differences: Vec<KnownDifference>,
 }
 
 impl Journal {

@@ -2,7 +2,9 @@
 
 use rcsim_client::ReadFrom;
 use rcsim_observe::Place;
-use rcsim_observe::circumstances::{Block, ClientValues, KeyValues, ScenarioValues};
+use rcsim_observe::circumstances::{
+    Block, ClientValues, KeyValues, KnownDifference, LinkBacklog, ScenarioValues,
+};
 use rcsim_protocol::phrases::rounded;
 use rcsim_scenario::{
     Action, Address, ClientSpec, DiskContents, Distribution, FsyncFault, LivenessProbe, NetworkSpec,
@@ -26,6 +28,16 @@ impl At<'_> {
     pub fn loads(self) -> Vec<(Place, std::ops::Range<u64>)> {
         let of = |place| self.hosts[place].loads(self.now).into_iter().map(move |load| (place, load));
         self.io.directory.places().flat_map(of).collect()
+    }
+
+    /// The periods in which bus messages piled up in a node's memory.
+    pub fn link_backlogs(self) -> Vec<LinkBacklog> {
+        self.io.journal.link_backlogs.clone()
+    }
+
+    /// The known differences from real servers that simulated nodes have touched.
+    pub fn differences(self) -> Vec<KnownDifference> {
+        self.io.journal.differences.clone()
     }
 
     /// The number of bytes sent on the cluster bus so far.

@@ -2,12 +2,14 @@
 //!
 //! Rules: RD-21, DV-57. KEYS returns keys in the keyspace's deterministic order; real Redis uses the order of its hash table.
 
+use rcsim_protocol::bulk::Weight;
 use rcsim_protocol::{Change, Command, Reply};
 
 use super::KeyContext;
 use crate::data::databases::database_count;
 use crate::data::execution::Flush;
 use crate::data::keyspace::{DatabaseId, KeyChange, KeyEntry};
+use crate::effect::BulkTask;
 use crate::text::arguments::{
     ReplyResult, parse_slot_argument, required_int, subcommand_syntax_error, syntax_error, word,
 };
@@ -220,12 +222,29 @@ fn flush(cx: &mut KeyContext<'_>, command: &Command, flush: Flush) -> ReplyResul
     }
     cx.execution.flush = Some(flush);
     let before = cx.keyspace.total_keys();
+    let bulk = cx.keyspace.bulk();
     match flush {
         Flush::Selected => cx.keyspace.clear_selected(),
         Flush::All => cx.keyspace.clear(),
     }
     cx.add_dirty((before - cx.keyspace.total_keys()).max(1) as usize);
+    note_flushed_bulk(cx, command, bulk);
     Ok(Reply::ok())
+}
+
+/// Notes what a flush has taken of the bulk that was there `before`, unless nobody waits until it is freed (DV-135).
+fn note_flushed_bulk(cx: &mut KeyContext<'_>, command: &Command, before: Weight) {
+    let last = command.len() - 1;
+    let is_lazy =
+        command.is(last, "async") || cx.settings.lazyfree_lazy_user_flush && !command.is(last, "sync");
+    if is_lazy || before.is_zero() {
+        return;
+    }
+    let task = match cx.behaviour.has(Change::FlushesWaitInBackground) {
+        true => BulkTask::AwaitedFlush,
+        false => BulkTask::FlushCommand,
+    };
+    cx.execution.freed.push((task, before - cx.keyspace.bulk()));
 }
 
 /// CLUSTER FLUSHSLOT: deletes the keys of a slot, also of one that another node owns (DV-75).
@@ -239,10 +258,12 @@ pub(crate) fn flushslot(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResu
     }
     cx.add_dirty(cx.keyspace.total_in_slot(slot));
     let selected = cx.keyspace.id();
+    let bulk = cx.keyspace.bulk();
     for database in cx.keyspace.database_ids() {
         cx.select(database);
         cx.keyspace.delete_slot(slot);
     }
     cx.select(selected);
+    note_flushed_bulk(cx, command, bulk);
     Ok(Reply::ok())
 }

@@ -97,6 +97,7 @@ impl Data {
                 if let Some(Reply::Error(error)) = self.apply_write(command, cx.clock) {
                     report_error(command, &error, host, cx);
                 }
+                self.execution.spend_time_on_freed(cx);
                 self.persistence.append_to_aof(&sent, self.replication.database);
                 if let Some(bulk) = Weight::of_command(command) {
                     self.execution.dirty += bulk.keys;

@@ -11,6 +11,7 @@ use rcsim_protocol::{Change, Command, Slot};
 use crate::context::Context;
 use crate::data::Data;
 use crate::data::keyspace::Keyspace;
+use crate::effect::BulkTask;
 
 /// On average, one in this many replication offsets gets a data digest event.
 const ONE_IN: u64 = 32;
@@ -59,7 +60,9 @@ impl Data {
             }
             data.delete_without_propagating(|keyspace| keyspace.delete_lost_slots(slots, is_propagated), cx);
         };
+        let bulk = self.keyspace.bulk();
         self.for_each_database(|data| delete_in_database(data, cx));
+        cx.work_on_bulk(BulkTask::Discard, bulk - self.keyspace.bulk());
     }
 
     /// Whether writes are paused, and a write would go to the AOF or the replication stream (DV-105).
@@ -69,6 +72,11 @@ impl Data {
 
     /// Deletes all keys without propagating the deletion (AO-19). Some versions overwrite the RDB file too (DV-106).
     pub(crate) fn delete_all(&mut self, cx: &mut Context<'_>) {
+        let is_lazy =
+            self.behaviour.has(Change::ResetMayFlushLazily) && self.settings.lazyfree_lazy_user_flush;
+        if !is_lazy {
+            self.execution.freed.push((BulkTask::Reset, self.keyspace.bulk()));
+        }
         self.delete_without_propagating(Keyspace::clear, cx);
         if self.behaviour.has(Change::ResetRewritesRdb) {
             self.note_flush(cx.clock);

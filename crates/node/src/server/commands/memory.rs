@@ -51,7 +51,7 @@ impl Server {
     }
 
     pub(crate) fn memory_stats(&self, data: &Data) -> ReplyResult {
-        let MemoryFigures { used, peak, startup, dataset } = self.measure_memory(data);
+        let MemoryFigures { used, peak, startup, dataset, links } = self.measure_memory(data);
         let keys = data.keyspace().total_keys();
         let integer = |value: u64| Reply::Integer(value.cast_signed());
         let share = |part, whole| Reply::Double(format_percent_number(part, whole).into());
@@ -65,13 +65,13 @@ impl Server {
             ("replication.backlog", integer(0)),
             ("clients.slaves", integer(0)),
             ("clients.normal", integer(0)),
-            ("cluster.links", integer(0)),
+            ("cluster.links", integer(links)),
             ("aof.buffer", integer(0)),
             ("lua.caches", integer(self.scripts.cache_usage().1)),
             ("functions.caches", integer(data.keyspace().functions().memory())),
         ];
         for (name, own_keys) in &databases {
-            let main = (used - startup - dataset) * own_keys / keys;
+            let main = (used - startup - dataset - links) * own_keys / keys;
             let overhead = [("overhead.hashtable.main", main), ("overhead.hashtable.expires", 0)];
             fields.push((name, map_reply(overhead.map(|(name, value)| (name, integer(value))).into())));
         }

@@ -1,11 +1,13 @@
 //! Why a running node refused requests, or let them wait.
 
+use rcsim_observe::circumstances::Circumstances;
 use rcsim_observe::reason::{StateCause, StateHold};
 use rcsim_observe::{ActionKind, Event, Place};
 
 use super::quotes::{self, settings};
 use super::takeover::Vacancy;
 use super::{Cause, links, silence};
+use crate::answer::link_backlogs;
 use crate::causality::{Causality, Execution, Role, Silence, role_of};
 use crate::node_states::RecordedRun;
 use crate::reason_text;
@@ -110,7 +112,16 @@ pub(super) fn over_maxmemory(run: RecordedRun<'_>, master: Place, at_ns: u64) ->
     let limits = settings(run, master, at_ns, &["maxmemory", "maxmemory-policy"]);
     let reached =
         run.last_at(master, 0..run.count_until(at_ns), |it| matches!(it, Event::MaxmemoryReached { .. }));
+    let backlogs = &Circumstances::of(&run).link_backlogs;
+    let backlog = backlogs.iter().find(|it| it.node == master && (it.from_ns..=it.until_ns).contains(&at_ns));
+    let queued = backlog.map(|backlog| {
+        let limit = settings(run, master, at_ns, &["cluster-link-sendbuf-limit"]);
+        let name = run.names.place(master);
+        let silent = backlog.peer.and_then(|peer| silence::of(run, peer, &name, at_ns..=at_ns));
+        Cause::new(link_backlogs::in_words(&run, backlog) + &limit, []).join("; ", silent)
+    });
     Cause::new(format!("{} was over its memory limit{limits}", run.names.place(master)), reached)
+        .join("; ", queued)
 }
 
 /// Why a master held requests back in a period.

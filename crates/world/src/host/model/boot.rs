@@ -12,6 +12,7 @@ use rcsim_observe::Event;
 use rcsim_protocol::{Model, NodeId, NodeIx, Offset, ReplicationId};
 use rcsim_scenario::ConfigFile;
 
+use super::link_queues::LinkQueues;
 use super::{EventLoop, Hold, ModelProcess, Sockets};
 use crate::event::Wakeup;
 use crate::host::HostContext;
@@ -121,6 +122,7 @@ impl ModelProcess {
             unnoticed_work: Vec::new(),
             due_disk_tasks: Vec::new(),
             unsent_messages: BTreeMap::new(),
+            link_queues: LinkQueues::default(),
         })
     }
 

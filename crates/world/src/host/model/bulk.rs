@@ -22,6 +22,14 @@ const SHORTEST_WRITE_INTERVAL: Span = Span::from_millis(10);
 const LONGEST_WRITE_INTERVAL: Span = Span::from_millis(100);
 /// A process that was blocked gets only the writes of this last period, in ns. Earlier ones have timed out.
 const WRITERS_PATIENCE_NS: u64 = 1_000_000_000;
+/// The time that a command needs to free one key, in ns. Real servers took 100 to 730 ns, depending on their version and
+/// the machine's load.
+const FREE_NS_PER_KEY: u64 = 430;
+
+/// The time that a flush or a reset needs to free bulk.
+pub(super) fn flush_duration(bulk: Weight) -> Span {
+    times(bulk.items, FREE_NS_PER_KEY)
+}
 
 impl ModelProcess {
     /// Schedules the first background writes of a new process.
@@ -61,6 +69,8 @@ impl ModelProcess {
                 BlockCause::BigKey { slot, bytes }
             }
             BulkTask::Flush => BlockCause::Flush,
+            BulkTask::FlushCommand => BlockCause::FlushCommand,
+            BulkTask::Reset => BlockCause::Reset,
             _ => BlockCause::Bulk,
         });
         self.block_process_for(Hold::Blocked(deferred), duration, cx);
@@ -77,6 +87,8 @@ impl ModelProcess {
             BulkTask::Store => disk_duration(bulk.bytes, &cx.io.scenario),
             BulkTask::Load => self.load_duration(work, 0, cx),
             BulkTask::Free | BulkTask::Flush => self.load_duration(Work::default(), bulk.items, cx),
+            BulkTask::FlushCommand | BulkTask::Reset => flush_duration(bulk),
+            BulkTask::AwaitedFlush | BulkTask::Discard => Span::ZERO,
         }
     }
 

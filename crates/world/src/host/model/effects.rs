@@ -17,6 +17,7 @@ use rcsim_protocol::bus::{Body, Message, codec};
 use rcsim_protocol::{Epoch, Registry, Reply};
 use rcsim_scenario::Wire;
 
+use super::differences::note_untimed_work;
 use super::{Hold, ModelProcess};
 use crate::event::{FinishedWork, Wakeup};
 use crate::host::HostContext;
@@ -109,7 +110,10 @@ impl ModelProcess {
     ) -> ControlFlow<()> {
         cx.io.flush_replies(cx.schedule);
         match effect {
-            Effect::Event(event) => self.record(event, cx),
+            Effect::Event(event) => {
+                self.note_difference_of_event(&event, cx);
+                self.record(event, cx);
+            }
             Effect::KeyWritten(client, write) => self.record_key_write(client, *write, cx),
             Effect::Send(link, message) => self.send_on_link(link, message, cx),
             Effect::Connect(..) => unreachable!("links are opened together"),
@@ -154,6 +158,7 @@ impl ModelProcess {
                     self.block_for_bulk(task, duration, remaining.collect(), cx);
                     return ControlFlow::Break(());
                 }
+                note_untimed_work(task, bulk, cx);
             }
             Effect::KillChild => self.cancel_disk_tasks_of_child(),
             Effect::Fork { memory } => {
@@ -223,10 +228,15 @@ impl ModelProcess {
         if matches!(message.body, Body::AuthAck) {
             self.record_vote_sent(message.header.current_epoch, cx);
         }
+        let published =
+            matches!(message.body, Body::Publish(..) | Body::PublishShard(..)).then(|| message.wire_len());
         if cx.io.network.is_open(conn, end) {
             cx.send(conn, end, Payload::Bus(message));
         } else {
             self.queue_message_if_connecting(link, message);
+        }
+        if let Some(bytes) = published {
+            self.note_published(bytes, cx);
         }
     }
 

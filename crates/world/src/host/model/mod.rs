@@ -9,7 +9,8 @@
 //! | `input`, `effects` | converts network input to inputs of the node; applies the node's effects |
 //! | `turn`, `holds`, `timer` | the event loop; blocking and continuing it; serverCron |
 //! | `bulk` | the time and the background writes of data of real size |
-//! | `sockets`, `dials` | the socket table; opening bus links |
+//! | `sockets`, `dials`, `link_queues` | the socket table; opening bus links; the messages that wait on them |
+//! | `differences` | notes the known differences from real servers that a run touches |
 //! | `disk_work`, `work` | disk requests; forks, snapshots and loading |
 //! | `exchange`, `slot_connections` | the connections of MIGRATE and of atomic slot migrations |
 //! | `long_scripts` | Lua scripts that block the process |
@@ -17,11 +18,13 @@
 mod boot;
 mod bulk;
 mod dials;
+mod differences;
 mod disk_work;
 mod effects;
 mod exchange;
 mod holds;
 mod input;
+mod link_queues;
 mod long_scripts;
 mod slot_connections;
 mod sockets;
@@ -50,6 +53,7 @@ use crate::payload::Payload;
 pub(crate) use boot::INITIAL_OFFSET;
 use disk_work::DiskTask;
 use holds::Hold;
+use link_queues::LinkQueues;
 use sockets::Sockets;
 use turn::EventLoop;
 
@@ -65,6 +69,7 @@ pub(crate) struct ModelProcess {
     console_input: VecDeque<(ConnectionId, ClientInput)>,
     sockets: Sockets,
     event_loop: EventLoop,
+    link_queues: LinkQueues,
     hold: Hold,
     /// Input that is postponed: new cluster bus connections while the node loads its data (BT-3), and input that must
     /// wait for a Lua script to end (CM-39).

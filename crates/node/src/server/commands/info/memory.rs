@@ -14,22 +14,25 @@ pub(in crate::server) struct MemoryFigures {
     pub(in crate::server) startup: u64,
     /// The memory of the keys and values alone.
     pub(in crate::server) dataset: u64,
+    /// The memory of the messages that wait on bus links.
+    pub(in crate::server) links: u64,
 }
 
 impl Server {
     pub(in crate::server) fn measure_memory(&self, data: &Data) -> MemoryFigures {
         let keyspace = data.keyspace();
-        let used = keyspace.memory();
+        let used = data.allocated_memory();
         MemoryFigures {
             used,
             peak: self.peak_memory.max(used),
             startup: Keyspace::default().memory(),
             dataset: keyspace.total_bytes(),
+            links: used - keyspace.memory(),
         }
     }
 
     pub(super) fn format_memory_section(&self, data: &Data) -> String {
-        let MemoryFigures { used, peak, startup, dataset } = self.measure_memory(data);
+        let MemoryFigures { used, peak, startup, dataset, links } = self.measure_memory(data);
         let limit = self.settings.maxmemory;
         let (scripts, in_scripts) = self.scripts.cache_usage();
         let libraries = data.keyspace().functions();
@@ -73,6 +76,7 @@ impl Server {
             ("mem_not_counted_for_evict", &0),
             ("mem_clients_slaves", &0),
             ("mem_clients_normal", &0),
+            ("mem_cluster_links", &links),
             ("active_defrag_running", &0),
             ("lazyfree_pending_objects", &0),
         ])
