@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 
 use crate::fault::{Fault, FaultKind, Outcome};
 use crate::inference::NightExplanation;
+use crate::losses::LoggedLoss;
 use crate::night::Night;
 use crate::stated::StatedEvent;
 
@@ -62,6 +63,18 @@ pub fn to_json(night: &Night, explanation: &NightExplanation) -> Value {
             "help": (!event.help.is_empty()).then_some(event.help),
         })
     };
+    let loss = |loss: &LoggedLoss| {
+        json!({
+            "kind": loss.kind.word(),
+            "node": night.members[loss.node].name,
+            "at": written(loss.at_ms),
+            "at_ms": loss.at_ms,
+            "certainty": loss.certainty.word(),
+            "text": loss.text,
+            "because": loss.because,
+            "help": loss.help,
+        })
+    };
     json!({
         "format": FORMAT,
         "from": written(first_ms),
@@ -70,6 +83,7 @@ pub fn to_json(night: &Night, explanation: &NightExplanation) -> Value {
         "node_timeout_ms": explanation.is_timeout_known.then_some(explanation.timeout_ms),
         "nodes": (0..night.members.len()).map(node).collect::<Vec<_>>(),
         "events": explanation.events.iter().map(event).collect::<Vec<_>>(),
+        "data_losses": explanation.losses.iter().map(loss).collect::<Vec<_>>(),
         "cannot_tell": explanation.open_questions,
         "faults": explanation.faults.iter().map(fault).collect::<Vec<_>>(),
     })

@@ -4,6 +4,7 @@ use rcsim_protocol::SharedSort;
 
 use crate::fault::{Certainty, Fault, FaultKind};
 use crate::isolation::{isolations, rejoin_delay_ms};
+use crate::losses::{self, LoggedLoss};
 use crate::night::Night;
 use crate::outage::outages;
 use crate::stated::{self, StatedEvent};
@@ -20,6 +21,8 @@ pub struct NightExplanation {
     pub open_questions: Vec<String>,
     /// The faults, in order.
     pub faults: Vec<Fault>,
+    /// The signs that data were lost, in order.
+    pub losses: Vec<LoggedLoss>,
     /// The node timeout, in ms.
     pub timeout_ms: i64,
     /// Whether the node timeout follows from the logs, or was given.
@@ -77,7 +80,16 @@ impl NightExplanation {
         let events = stated::events(night, &faults);
         let open_questions = doubts::open_questions(night, &events, &faults, &loops);
         let is_timeout_known = inferred.is_some();
-        NightExplanation { events, open_questions, faults, timeout_ms, is_timeout_known, is_timeout_given }
+        let losses = losses::all(night);
+        NightExplanation {
+            events,
+            open_questions,
+            faults,
+            losses,
+            timeout_ms,
+            is_timeout_known,
+            is_timeout_given,
+        }
     }
 
     /// The time of the first fault, or of the first event that shows trouble.

@@ -10,6 +10,7 @@
 //! | [`stated`] | the events that the logs state outright |
 //! | `outage`, `isolation`, `process`, `standstill`, `forks`, `replication`, [`sync_loop`], `disk`, `links`, `requests`, `timeout` | the traces of each kind of fault |
 //! | [`fault`], [`inference`] | the faults with their reasons |
+//! | [`losses`] | the masters that serve less data than their shard had |
 //! | `doubts` | the questions that the logs leave open |
 //! | `recorded_scenario`, [`comparison`] | a scenario with these faults, and its run beside the logs |
 //! | [`mod@report`], [`answer`] | the answer for people and for programs |
@@ -25,6 +26,7 @@ mod identity;
 pub mod inference;
 mod isolation;
 mod links;
+pub mod losses;
 pub mod night;
 mod outage;
 mod partition;

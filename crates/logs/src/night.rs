@@ -373,7 +373,7 @@ impl Night {
                     LogStatement::ReplicaOf(replica, master) => (self.member(*replica), self.member(*master)),
                     LogStatement::HandoverRequested(replica) => (self.member(*replica), Some(index)),
                     LogStatement::ReplicaAsks(address) => (self.at_address(address), Some(index)),
-                    LogStatement::ElectionScheduled => {
+                    LogStatement::ElectionScheduled(_) => {
                         (Some(index), failed_master(member, *at_ms).and_then(|id| self.member(id)))
                     }
                     _ => continue,

@@ -6,6 +6,7 @@ use rcsim_report::table::{Align, table};
 
 use crate::fault::{Certainty, Fault, FaultKind};
 use crate::inference::NightExplanation;
+use crate::losses::LoggedLoss;
 use crate::night::Night;
 use crate::stated::StatedEvent;
 
@@ -35,12 +36,14 @@ pub fn report(night: &Night, explanation: &NightExplanation, assumed: &[String])
     stated.shared_sort_by_key(|(at_ms, _)| *at_ms);
     text += &part(night, "what the logs state", &stated);
     text += &part(night, "what rcsim infers from them", &of_faults(&inferred));
+    let losses: Vec<Entry> = explanation.losses.iter().map(of_loss).collect();
+    text += &part(night, "data that may be lost", &losses);
     let has_unknown = night
         .members
         .iter()
         .flat_map(|member| &member.log)
         .any(|log| log.unknown_warnings.count + log.timeless.count > 0);
-    if explanation.first_trouble_ms().is_none() && !has_unknown {
+    if explanation.first_trouble_ms().is_none() && losses.is_empty() && !has_unknown {
         text += "\nrcsim recognises no fault in these lines; that does not prove that there was none\n";
     }
     for (title, items) in
@@ -161,6 +164,13 @@ fn of_event(night: &Night, event: &StatedEvent) -> Entry {
         text += &format!("\n{BELOW}{}", event.help);
     }
     (event.at_ms, text + "\n")
+}
+
+fn of_loss(loss: &LoggedLoss) -> Entry {
+    let mut text = format!("{} ({})\n", loss.text, loss.certainty.word());
+    text.extend(loss.because.iter().map(|because| format!("{BELOW}evidence: {because}\n")));
+    text += &format!("{BELOW}{}\n", loss.help);
+    (loss.at_ms, text)
 }
 
 fn of_fault(night: &Night, fault: &Fault) -> Entry {

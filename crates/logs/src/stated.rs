@@ -10,6 +10,7 @@ use rcsim_formats::logs::time::clock;
 use rcsim_protocol::SharedSort;
 
 use crate::fault::{Fault, FaultKind, Outcome, list};
+use crate::losses::keys_of_sync;
 use crate::night::{Night, NightMember};
 use crate::requests::RESULT_MS;
 
@@ -194,7 +195,7 @@ impl Line<'_> {
                 self.event("started", "started with an existing nodes.conf").joining(Joining::Nodes)
             }
             LogStatement::Identity(_, IdOrigin::New) => {
-                match self.later().any(|later| matches!(later.said, LogStatement::DataLoaded(_))) {
+                match self.later().any(|later| matches!(later.said, LogStatement::DataLoaded(..))) {
                     true => self
                         .event(
                             "new-identity",
@@ -206,7 +207,7 @@ impl Line<'_> {
                         .joining(Joining::Nodes),
                 }
             }
-            LogStatement::DataLoaded(ms) if *ms >= SLOW_LOADING_MS => self
+            LogStatement::DataLoaded(ms, _) if *ms >= SLOW_LOADING_MS => self
                 .event("loaded", format!("had loaded its data, after {}.{} s", ms / 1000, ms % 1000 / 100)),
             LogStatement::SlowScript(ms) => self
                 .event("slow-script", format!("had been running a script for {} s", ms / 1000))
@@ -441,7 +442,7 @@ impl Line<'_> {
                 self.event("partial-sync", "continued replication with a partial resync")
             }
             LogStatement::Synced(true) => {
-                let is_empty = self.is_near(AT_ONCE_MS, |said| *said == LogStatement::KeysLoaded(0));
+                let is_empty = keys_of_sync(&self.member.moments()[..self.index]) == Some(0);
                 let empty = if is_empty { ", which had no keys" } else { "" };
                 self.event("full-sync", format!("replaced its data with a full copy from its master{empty}"))
             }

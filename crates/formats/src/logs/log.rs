@@ -112,7 +112,7 @@ impl Log {
     fn drop_role_of_start(&mut self, now_ms: i64) {
         let Some(&(since_ms, LoggedRole::Master)) = self.roles.last() else { return };
         let is_loading =
-            |said: &LogStatement| matches!(said, LogStatement::KeysLoaded(_) | LogStatement::DataLoaded(_));
+            |said: &LogStatement| matches!(said, LogStatement::KeysLoaded(_) | LogStatement::DataLoaded(..));
         // Valkey evaluates the cluster state before it begins to replicate.
         let is_first_state = |moment: &TimedStatement| {
             moment.said == LogStatement::StateOk && now_ms - moment.at_ms < ROLE_CHANGE_MS

@@ -64,6 +64,15 @@ pub enum IdOrigin {
     Reset,
 }
 
+/// The file from which a server loads its data.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum DataFile {
+    /// dump.rdb
+    Snapshot,
+    /// The append-only file.
+    Aof,
+}
+
 /// One thing that a server said.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum LogStatement {
@@ -78,7 +87,7 @@ pub enum LogStatement {
     /// Its port.
     Port(u16),
     /// It loaded its data from disk, in this many ms.
-    DataLoaded(i64),
+    DataLoaded(i64, DataFile),
     /// The number of keys in a snapshot that it loaded.
     KeysLoaded(i64),
     /// It was asked to end, by this signal or command.
@@ -109,8 +118,8 @@ pub enum LogStatement {
     InMinority,
     /// A slot has no working master.
     SlotsUncovered,
-    /// It plans an election.
-    ElectionScheduled,
+    /// It plans an election, with its replication offset if the line has one.
+    ElectionScheduled(Option<i64>),
     /// It asks for votes in this epoch.
     ElectionStarted(i64),
     /// It has this many votes, and needs so many.
@@ -199,9 +208,9 @@ fn crashed_by(signal: &str) -> Option<LogStatement> {
 }
 
 /// `1.234` seconds as ms.
-fn loaded_in(seconds: &str) -> Option<LogStatement> {
+fn loaded_in(seconds: &str, file: DataFile) -> Option<LogStatement> {
     let (whole, fraction) = seconds.split_once('.')?;
-    Some(S::DataLoaded(number(whole)?.checked_mul(1000)?.checked_add(number(fraction)?)?))
+    Some(S::DataLoaded(number(whole)?.checked_mul(1000)?.checked_add(number(fraction)?)?, file))
 }
 
 /// Most lines of a long log begin with one of these or with a number, and are not compared with the patterns.
@@ -235,8 +244,8 @@ const PATTERNS: &[(&str, Reader)] = &[
     (message::ID_CREATED_AS, |[own, ..]| Some(S::Identity(id(own), IdOrigin::New))),
     ("Node hard reset, now I'm {}", |[own, ..]| Some(S::Identity(id(own), IdOrigin::Reset))),
     ("IP address for this node updated to {}", |[ip, ..]| Some(S::OwnIp(word(ip)))),
-    ("DB loaded from disk: {}", |[seconds, ..]| loaded_in(seconds)),
-    ("DB loaded from append only file: {}", |[seconds, ..]| loaded_in(seconds)),
+    ("DB loaded from disk: {}", |[seconds, ..]| loaded_in(seconds, DataFile::Snapshot)),
+    ("DB loaded from append only file: {}", |[seconds, ..]| loaded_in(seconds, DataFile::Aof)),
     ("Done loading RDB, keys loaded: {}", |[keys, ..]| number(keys).map(S::KeysLoaded)),
 
     ("Received SIGTERM", |_| Some(S::ShutdownRequested("SIGTERM"))),
@@ -272,7 +281,8 @@ const PATTERNS: &[(&str, Reader)] = &[
     ("Cluster is currently down: At least one hash slot", |_| Some(S::SlotsUncovered)),
     ("Address updated for node {}, now {}", |[node, address, _]| Some(S::Moved(id(node), word(address)))),
 
-    (message::ELECTION_DELAYED, |_| Some(S::ElectionScheduled)),
+    (message::ELECTION_DELAYED_FOR, |[.., offset]| Some(S::ElectionScheduled(number(offset)))),
+    (message::ELECTION_DELAYED, |_| Some(S::ElectionScheduled(None))),
     (message::ELECTION_STARTED, |[epoch, ..]| number(epoch).map(S::ElectionStarted)),
     ("Needed quorum: {}so far: {}", |[needed, got, _]| Some(S::Votes(number(got)?, number(needed)?))),
     (message::ELECTION_EXPIRED, |_| Some(S::ElectionExpired)),

@@ -2,6 +2,7 @@
 
 mod clocks;
 mod forks;
+mod losses;
 mod missing_logs;
 mod nights;
 mod recoveries;
