@@ -86,3 +86,23 @@ fn a_change_that_leaves_a_further_shard_down_is_not_advised() {
     let [_, unadvised] = confirmed_advice(&scenario, &changes.map(|it| ["--set", it]).concat());
     assert!(unadvised.contains(&"cluster-replica-validity-factor=1".to_owned()), "{unadvised:?}");
 }
+
+#[test]
+#[ignore = "slow"]
+fn competing_elections_are_repeated_with_a_slower_disk() {
+    let scenario = |crashed: &str| {
+        let cluster = json!({ "masters": 11, "settings": { "cluster-node-timeout": "1s" } });
+        json!({ "name": "x", "cluster": cluster, "timeline": [{ "at": "1s", "crash": crashed }], "until": "25s" }).to_string()
+    };
+    let answer = |crashed: &str, options: &[&str]| {
+        object(&run_text(&scenario(crashed), &[&["--format", "json"], options].concat()))["answer"].clone()
+    };
+    let trial = &answer("minority", &[])["slower_disk"];
+    let by_hand = answer("minority", &["--set", "disk.fsync=5ms"]);
+    assert_eq!(trial["fsync_ms"], 5);
+    assert_eq!([&trial["down_ms"], &trial["still_down"]], [&by_hand["down_ms"], &by_hand["still_down"]]);
+    let row = run_text(&scenario("minority"), &[]).row("elections");
+    assert!(row.contains("with --set disk.fsync=5ms, this seed "), "{row}");
+    assert!(answer("n1", &[])["slower_disk"].is_null(), "one election has no competitor");
+    assert!(answer("minority", &["-q"])["slower_disk"].is_null());
+}

@@ -187,6 +187,19 @@ fn a_long_fork_is_compared_with_the_node_timeout() {
 
 #[test]
 #[ignore = "slow"]
+fn slow_requests_mention_the_master_that_forking_peers_took_down() {
+    let mut scenario =
+        with_timeline(json!([{ "at": "2s", "command": { "node": ["n1", "n2"], "argv": ["BGSAVE"] } }]));
+    scenario["cluster"] =
+        json!({ "replicas": 0, "settings": { "cluster-node-timeout": "300ms", "save": "" } });
+    scenario["data"] = json!({ "bytes": "18GB", "keys": 1000 });
+    let answer = explain(&scenario.to_string(), &["--reruns", "0"]);
+    assert!(answer.contains("n3 answered CLUSTERDOWN, because it reached 1 of the 2 masters"), "{answer}");
+    assert!(answer.contains("longer than the node timeout (cluster-node-timeout 300ms)"), "{answer}");
+}
+
+#[test]
+#[ignore = "slow"]
 fn shrinking_keeps_the_replica_that_copies_its_empty_master_or_says_that_it_is_gone() {
     let kept = rcsim_reading(RANDOM_FAULTS, &["shrink", "-", "--seed", "7"]);
     assert!(kept.stderr.contains("after:  2 timeline entries, 1 client, 2 nodes"), "{}", kept.stderr);

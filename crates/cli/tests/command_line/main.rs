@@ -62,11 +62,13 @@ mod files;
 mod golden_file;
 mod grading;
 mod judging;
+mod known_differences;
 mod learning;
 #[cfg(target_os = "linux")]
 mod learning_at_terminal;
 #[cfg(unix)]
 mod limits;
+mod link_memory;
 mod looking_up;
 mod lost_data;
 mod model_checking;

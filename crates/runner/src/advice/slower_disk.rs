@@ -3,7 +3,7 @@
 //! A candidate saves its new epoch before the others hear of it. The longer that takes, the more candidates pick the same
 //! epoch, and each master votes for only one of them.
 
-use rcsim_observe::impact::{Impact, SlowerDisk, TrialOutage};
+use rcsim_observe::impact::{Downtime, Impact, SlowerDisk, TrialOutage};
 use rcsim_observe::summary::{Summary, Verdict};
 use rcsim_scenario::{Distribution, Span};
 use rcsim_world::Servers;
@@ -17,7 +17,7 @@ const SLOW_FSYNC_NS: u64 = 5_000_000;
 /// A disk that is slow already is tried so many times slower.
 const SLOWER: u64 = 4;
 /// A run with more events is not repeated. This is above the budget for advice, so that mass failures fit.
-const EVENT_BUDGET: u64 = 100_000_000;
+const EVENT_BUDGET: u64 = 20_000_000;
 
 /// Adds the result with a slower disk to a run whose shards have competed for votes, and recovered.
 pub(super) fn add(
@@ -54,13 +54,16 @@ pub(super) fn add(
 
 /// `None` if the run does not show it.
 fn outage_of(run: &Summary) -> Option<TrialOutage> {
-    if run.verdict == Verdict::Unknown {
+    let impact = Impact::of(run);
+    if run.verdict == Verdict::Unknown || impact.why_downtime_is_unknown.is_some() {
         return None;
     }
-    let impact = Impact::of(run);
     let mut outage = TrialOutage::default();
-    outage.down_ns = impact.down_ns()?;
-    outage.is_still_down = impact.is_still_down();
+    // A cluster that needs rcsim's final heal has not recovered by itself.
+    let end_ns = impact.healed_ns.unwrap_or(run.sim_ns);
+    let lasts = |it: &Downtime| it.from_ns < end_ns && (it.until_ns > end_ns || !it.has_ended);
+    outage.down_ns = Downtime::time_within(&impact.downtimes, 0..end_ns);
+    outage.is_still_down = impact.downtimes.iter().any(lasts);
     Some(outage)
 }
 
