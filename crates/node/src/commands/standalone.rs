@@ -1,6 +1,6 @@
 //! The commands that a server without cluster mode answers differently, or that rcsim does not simulate for it.
 //!
-//! Rules: CM-41, DV-134.
+//! Rules: CM-41, DV-136.
 
 use rcsim_protocol::{Change, Command, Model, Reply};
 

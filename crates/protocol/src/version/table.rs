@@ -155,6 +155,9 @@ changes! {
     ReplicasAreSorted      "DV-103" -      Valkey81 "CLUSTER SLOTS and REPLICAS list the replicas of a master by node ID."
     SnapshotsHaveOpenSlots "DV-104" -      Valkey81 "A full sync tells the replica the migrating and importing slots of its master."
     PausedDeletionCrashes  "DV-105" Redis74 -       "A master fails an assertion if it loses a slot with keys while writes are paused."
+    LinksShareMessages     "DV-134" Redis74 Valkey81 "A message that waits on several bus links takes memory only once."
+    FlushesWaitInBackground "DV-135" Redis74 -      "A synchronous flush keeps only its own client waiting."
+    ResetMayFlushLazily    "DV-135" -      Valkey81 "CLUSTER RESET of a replica obeys `lazyfree-lazy-user-flush`."
     ResetRewritesRdb       "DV-106" -      Valkey90 "A replica that is reset or leaves its master overwrites its RDB file."
     OwnPortFollowsConfig   "DV-107" Redis74 Valkey90 "CONFIG SET port changes the node's own line of CLUSTER NODES."
     ClientsHavePort        "DV-109" -      Valkey90 "A node may announce a port of its own for clients."
@@ -242,8 +245,8 @@ changes! {
     ClientFiltersAreNegated "DV-95" -      Valkey90 "CLIENT LIST and KILL filter by name, library, flags and more, and take NOT- filters."
     CommandLogs            "DV-95" -       Valkey81 "COMMANDLOG shows slow commands, large requests and large replies."
     SavesAreCancelled      "DV-95" -       Valkey81 "BGSAVE takes CANCEL."
-    ReadonlyNeedsNoCluster "DV-134" -      Valkey81 "A standalone server accepts READONLY and READWRITE."
-    KeyslotNeedsNoCluster  "DV-134" -      Valkey91 "A standalone server answers CLUSTER KEYSLOT."
+    ReadonlyNeedsNoCluster "DV-136" -      Valkey81 "A standalone server accepts READONLY and READWRITE."
+    KeyslotNeedsNoCluster  "DV-136" -      Valkey91 "A standalone server answers CLUSTER KEYSLOT."
 
     // Texts and fields of replies.
     TextsAreRevised        "DV-74" Redis74 Valkey81 "Some errors are reworded, and CLUSTER HELP has another order."
