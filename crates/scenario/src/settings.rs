@@ -157,11 +157,22 @@ fn check_value(field: &Field, directive: &Directive, diagnostics: &mut Diagnosti
         let message = format!("invalid value for \"{}\"", directive.name);
         let error = diagnostics.error(code::BAD_SETTING, node.place, message).at(&node.pointer);
         error.label(reason).help(format!("its default is \"{}\"", show(directive.name, directive.default)));
+    } else if ends_cluster_mode_later(field, directive) {
+        let message = "\"cluster-enabled\" cannot become \"no\" during a run";
+        let error = diagnostics.error(code::BAD_SETTING, node.place, message.to_owned()).at(&node.pointer);
+        error.help("for a standalone server, set it for an \"extra\" node in \"cluster\"");
     } else if directive.effect != DirectiveEffect::Live {
         warn_of_no_effect(directive, field.key_place, node, diagnostics);
     } else if let Some(text) = node.text().or(node.number()) {
         slips::check(directive, text, node, diagnostics);
     }
+}
+
+/// A server keeps the mode that the key `cluster` gives it, so an entry such as `restart` cannot change that.
+fn ends_cluster_mode_later(field: &Field, directive: &Directive) -> bool {
+    directive.name == "cluster-enabled"
+        && value(field, directive).as_deref() == Ok("no")
+        && !field.value.pointer.starts_with("/cluster/")
 }
 
 /// The value in the form of CONFIG GET, or why it is refused.

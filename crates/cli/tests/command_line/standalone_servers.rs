@@ -116,9 +116,11 @@ fn a_scenario_cannot_ask_of_a_standalone_server_what_needs_a_cluster() {
     let folder = workplace_with("standalone-refusals", &[]);
     let alone = r#""cluster": { "masters": 1, "replicas": 0, "formed": false, "settings": { "cluster-enabled": "no" } }"#;
     let member = r#""cluster": { "nodes": [{ "name": "n2", "settings": { "cluster-enabled": "no" } }] }"#;
+    let restart = r#""timeline": [{ "at": "1s", "restart": "n1", "settings": { "cluster-enabled": "no" } }]"#;
     for (keys, message) in [
         (format!(r#"{alone}, "clients": [{{ "name": "c1" }}]"#), r#""clients" needs a cluster"#),
         (format!(r#"{alone}, "nemesis": {{}}"#), r#""nemesis" needs a cluster"#),
+        (restart.to_owned(), "during a run"),
         (member.to_owned(), "for n2, a member of the cluster"),
     ] {
         std::fs::write(folder.join("a.json"), format!(r#"{{ "name": "a", {keys} }}"#)).unwrap();
