@@ -11,7 +11,7 @@ use rcsim_protocol::settings::Release;
 use rcsim_protocol::{Series, Version};
 use rcsim_scenario::{
     Action, ActionKind, Entry, Extension, FailoverOption, FaultUnit, Nemesis, NemesisFault, NodeOverride,
-    Origin, RequestFilter, Scenario, Span, Target, When,
+    Origin, RequestFilter, Scenario, Span, StandaloneRole, Target, When,
 };
 use rcsim_world::{Identity, ServerError, Servers};
 
@@ -65,7 +65,9 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Scenario {
         *value = rcsim_scenario::setting_value(name, value);
     }
     let Some(nemesis) = planned.nemesis.take() else { return planned };
-    let (streams, nodes) = (Streams::new(seed), planned.node_names());
+    let streams = Streams::new(seed);
+    let mut nodes = planned.node_names();
+    nodes.retain(|name| planned.cluster.standalone_role(name) != Some(StandaloneRole::Beside));
     let zones = (nemesis.unit == FaultUnit::Zone).then(|| planned.cluster.nodes_by_zone());
     let units = zones.as_ref().map_or_else(|| nodes.clone(), |zones| zones.keys().cloned().collect());
     let generator = FaultGenerator {

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::binary::{bash, object};
 use crate::testing::{assert_says, findings, workplace};
@@ -125,5 +125,21 @@ fn a_scenario_cannot_ask_of_a_standalone_server_what_needs_a_cluster() {
     ] {
         std::fs::write(folder.join("a.json"), format!(r#"{{ "name": "a", {keys} }}"#)).unwrap();
         assert_says(&bash(&folder, "rcsim check a.json", 2), &[message]);
+    }
+}
+
+#[test]
+fn random_faults_leave_out_a_server_beside_the_cluster() {
+    let folder = workplace_with("standalone-nemesis", &[]);
+    for (mode, is_hit) in [("yes", true), ("no", false)] {
+        let scenario = json!({
+            "name": "a",
+            "cluster": { "extra": 1, "nodes": [{ "name": "e1", "settings": { "cluster-enabled": mode } }] },
+            "nemesis": { "faults": { "crash": 1 } },
+            "until": "1h",
+        });
+        std::fs::write(folder.join("a.json"), scenario.to_string()).unwrap();
+        let plan = object(&bash(&folder, "rcsim plan a.json --seed 1", 0));
+        assert_eq!(plan["timeline"].to_string().contains("\"e1\""), is_hit, "{plan}");
     }
 }
