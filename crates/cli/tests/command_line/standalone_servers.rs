@@ -143,3 +143,17 @@ fn random_faults_leave_out_a_server_beside_the_cluster() {
         assert_eq!(plan["timeline"].to_string().contains("\"e1\""), is_hit, "{plan}");
     }
 }
+
+#[test]
+#[ignore = "slow"]
+fn bitnamis_image_serves_alone_unless_it_is_a_replica() {
+    let service = |name: &str, mode: &str| {
+        let variables = format!("ALLOW_EMPTY_PASSWORD: 'yes', REDIS_REPLICATION_MODE: {mode}");
+        format!("{name}: {{ image: 'bitnami/redis:7.4', environment: {{ {variables} }}")
+    };
+    let replica = service("copy", "slave") + " }";
+    let master = service("main", "master") + ", ports: ['6380:6379'] }";
+    let folder = workplace_with("standalone-bitnami", &[&replica, &master]);
+    let run = bash(&folder, &format!("rcsim run compose.yml -- {PLAIN} stores 6380"), 0);
+    assert_says(&run, &["1 standalone server", "the service copy, a server without a cluster"]);
+}

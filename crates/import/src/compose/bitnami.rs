@@ -48,9 +48,10 @@ pub(super) fn start(
     let image =
         Bitnami { name, variables: ImageVariables { all: &environment, prefix }, start: &start, is_cluster };
     let server = image.server(command.get(1..).unwrap_or_default(), import);
-    if !is_cluster
-        && !server.argv.iter().chain(server.files.values()).any(|text| text.contains("cluster-enabled"))
-    {
+    let may_be_node = is_cluster
+        || server.argv.iter().chain(server.files.values()).any(|text| text.contains("cluster-enabled"));
+    let is_wanted = may_be_node || import.has_standalone_servers && image.can_serve_alone();
+    if !is_wanted {
         return super::image::pass_over(service, "a server without a cluster", import);
     }
     if let Some((why, help)) = image.objection() {
@@ -84,6 +85,12 @@ impl Bitnami<'_> {
 
     fn allows_empty_password(&self) -> bool {
         ImageVariables { prefix: "", ..self.variables }.says("ALLOW_EMPTY_PASSWORD", false)
+    }
+
+    /// Whether it starts, and is no replica.
+    fn can_serve_alone(&self) -> bool {
+        let is_replica = matches!(self.variables.own("REPLICATION_MODE"), Some("slave" | "replica"));
+        !is_replica && self.objection().is_none()
     }
 
     /// The reason why the container does not work or is not simulated, and the next step.
