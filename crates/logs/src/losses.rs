@@ -215,11 +215,10 @@ impl Line<'_> {
             "it logged no load of a data file"
         };
         let earlier = self.earlier_count(0);
-        // A log that lacks the other lines of the start may lack that of the load too.
+        // An excerpt may have left out the load.
         let is_confirmed =
             earlier.is_some() || life.iter().any(|moment| moment.said.is_notice("other-history"));
-        let is_start_whole = life.iter().any(|moment| moment.said == LogStatement::StillStarting);
-        if !is_confirmed && !is_start_whole {
+        if !is_confirmed && self.night.members[self.node].is_poorly_known() {
             return None;
         }
         let certainty = if is_confirmed { Certainty::Likely } else { Certainty::Unsure };

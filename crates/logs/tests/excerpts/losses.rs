@@ -36,6 +36,7 @@ fn elected(before: &[&str], offset: u64) -> Answer {
 fn restarted(end: &str, load: &str, later: &str) -> String {
     format!(
         "8:M @00:00.000 * Node configuration loaded, I'm <a>
+        8:M @00:00.010 * DB loaded from append only file: 0.002 seconds
         8:M @00:02.100 * Cluster state changed: ok
         {end}
         9:C @10:00.000 * oO0OoO0OoO0Oo Redis is starting oO0OoO0OoO0Oo
@@ -113,10 +114,9 @@ fn a_master_that_restarts_with_fewer_keys_than_its_replica_had_has_lost_some() {
 fn a_master_that_restarts_empty_has_lost_all() {
     let mismatch = "9:M @10:00.900 * Partial resynchronization not accepted: Replication ID mismatch";
     of(&restarted("", "", mismatch)).has_losses(&[("empty-restart", Certainty::Likely)]);
-    let initialized = "9:M @10:00.005 # Server initialized";
-    of(&restarted("", initialized, "")).has_losses(&[("empty-restart", Certainty::Unsure)]);
-    // These lines may have been filtered.
-    of(&restarted("", "", "")).has_losses(&[]);
+    let whole = format!("8:C @00:00.000 * oO0OoO0OoO0Oo Redis is starting\n{}", restarted("", "", ""));
+    of(&whole).has_losses(&[("empty-restart", Certainty::Unsure)]);
+    of(&restarted("", "...", "")).has_losses(&[]);
 }
 
 #[test]

@@ -74,6 +74,11 @@ fn evictable_keys(policy: MaxmemoryPolicy) -> Option<Among> {
     }
 }
 
+/// The policy that applies now: import mode evicts nothing (DV-131).
+fn effective_policy(data: &Data) -> MaxmemoryPolicy {
+    if data.is_in_import_mode() { MaxmemoryPolicy::NoEviction } else { data.settings.maxmemory_policy }
+}
+
 /// The memory that `maxmemory` limits. With data of real size that includes the backlog, but no output buffers beyond it.
 fn counted_memory(data: &Data) -> u64 {
     let backlog = data.replication.backlog.as_ref().filter(|_| !data.keyspace.bulk().is_zero());
@@ -111,21 +116,16 @@ impl Data {
 
     /// Whether the policy leaves a key that an eviction could delete.
     pub(crate) fn has_key_to_evict(&self) -> bool {
-        evictable_keys(self.eviction_policy()).is_some_and(|among| match among {
+        evictable_keys(effective_policy(self)).is_some_and(|among| match among {
             Among::All => self.keyspace.total_keys() > 0,
             Among::Expiring => self.keyspace.total_expiring() > 0,
         })
     }
 
-    fn eviction_policy(&self) -> MaxmemoryPolicy {
-        // DV-131
-        if self.is_in_import_mode() { MaxmemoryPolicy::NoEviction } else { self.settings.maxmemory_policy }
-    }
-
     /// Evicts keys until the data fit into `maxmemory`; returns false if that is impossible (EV-1 … EV-6).
     pub(crate) fn evict_keys(&mut self, cx: &mut Context<'_>) -> bool {
         let limit = self.settings.maxmemory;
-        let policy = self.eviction_policy();
+        let policy = effective_policy(self);
         if !std::mem::replace(&mut self.eviction.is_limit_told, true) {
             cx.emit(Event::MaxmemoryReached { limit, evicts: policy != MaxmemoryPolicy::NoEviction });
         }

@@ -202,11 +202,6 @@ impl Data {
         into_shared_bytes(save_keyspace(keyspace, &aux, (&*self.settings).into()))
     }
 
-    /// The approximate memory use of the process, in bytes.
-    fn used_memory(&self) -> u64 {
-        estimate_process_memory(&self.keyspace)
-    }
-
     /// The number of changes since the last successful save.
     pub(in crate::data) fn unsaved_changes(&self) -> u64 {
         self.execution.dirty - self.persistence.snapshots.changes_saved
@@ -257,7 +252,7 @@ impl Data {
     /// Forks a child that runs these disk steps.
     pub(super) fn fork_child(&mut self, job: DiskJob, steps: Vec<DiskStep>, cx: &mut Context<'_>) {
         self.counts.forks += 1;
-        cx.effects.push(Effect::Fork { memory: self.used_memory() });
+        cx.effects.push(Effect::Fork { memory: estimate_process_memory(&self.keyspace) });
         let steps = with_bulk(steps, self.keyspace.bulk());
         let wait = DiskWaiter::Child { keys: self.keyspace.total_keys() };
         cx.effects.push(Effect::Disk(DiskRequest { job, wait, steps }));
