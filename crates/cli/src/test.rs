@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `planning` | the run without faults, and why it may rule out a search |
 //! | `simulated`, `real_time` | the two ways to run the command |
+//! | `reach` | keeps a search with accepted findings from going further than the one that found them |
 //! | `standalone` | the server of `--standalone` |
 //! | `tracker` | stores each result, and shows the progress |
 //! | `output`, `page` | the report and the files of findings; its page with the replays |
@@ -11,6 +12,7 @@
 mod output;
 mod page;
 mod planning;
+mod reach;
 mod real_time;
 mod simulated;
 mod standalone;
@@ -39,6 +41,7 @@ use crate::terminal::Terminal;
 use crate::{interrupt, program_inputs, used_files};
 use output::{Output, OutputOptions, Searched};
 use planning::Planned;
+use reach::End;
 use real_time::RealTime;
 use simulated::Simulated;
 use tracker::Tracker;
@@ -104,7 +107,8 @@ pub(crate) fn test(arguments: &TestArguments, terminal: &Terminal) -> Result<Exi
     let planned = planned?;
     let mut due = planned.search.order();
     due.retain(|index| arguments.shard.is_none_or(|shard| shard.has(*index)));
-    let mut tracker = Tracker::new(spinner, due.len());
+    let allowed = reach::allowed_runs(&due, output.accepted(), arguments);
+    let mut tracker = Tracker::new(spinner, allowed.len());
     let mut results = Results::new();
     if let Some(path) = folder {
         let (store, stored) = session.open_folder(path, &binaries, &planned.search)?;
@@ -112,9 +116,10 @@ pub(crate) fn test(arguments: &TestArguments, terminal: &Terminal) -> Result<Exi
         results = stored;
     }
     let stopwatch = Stopwatch::start();
-    session.search(&planned, &due, output.accepted(), &mut results, &mut tracker);
+    session.search(&planned, allowed, output.accepted(), &mut results, &mut tracker);
     let stored = tracker.finish();
-    let searched = Searched { outline: planned.search.outline(), results: &results, due: due.len() };
+    let limit = reach::limit_for_later_searches(&due, &results, arguments);
+    let searched = Searched { outline: planned.search.outline(), results: &results, due: due.len(), limit };
     let has_time = || stopwatch.elapsed() < planned.budget.deadline();
     let rerun = page::Rerun { arguments, binaries: &binaries, has_time: &has_time };
     let mut repeat = venue.repeat();
@@ -124,7 +129,7 @@ pub(crate) fn test(arguments: &TestArguments, terminal: &Terminal) -> Result<Exi
     }
     let exit = output.write(&searched, &repeat, Some(rerun), terminal)?;
     stored?;
-    Ok(session.conclude(exit, results.len() == due.len(), folder))
+    Ok(session.conclude(exit, End::of(&due, allowed, &results), folder))
 }
 
 /// Merges the folders of the shards, and prints the report.
@@ -133,7 +138,8 @@ pub(crate) fn merge(arguments: &MergeArguments, terminal: &Terminal) -> Result<E
     let output = Output::open(&OutputOptions::of_merge(arguments))?;
     let (outline, results, repeat) =
         SearchFolder::merge(&arguments.parts, &arguments.out).map_err(CommandError::Message)?;
-    let searched = Searched { outline: &outline, results: &results, due: outline.injection_count() };
+    let searched =
+        Searched { outline: &outline, results: &results, due: outline.injection_count(), limit: None };
     output.write(&searched, &repeat, None, terminal)
 }
 
@@ -201,7 +207,7 @@ impl Session<'_> {
     }
 
     /// Says how an unfinished search can be continued.
-    fn conclude(&self, exit: Exit, is_finished: bool, folder: Option<&Path>) -> Exit {
+    fn conclude(&self, exit: Exit, end: End, folder: Option<&Path>) -> Exit {
         let next = match folder {
             Some(path) => format!("to continue, repeat the command with --resume {}", path.display()),
             None => "with --out FOLDER, a search can be resumed".to_owned(),
@@ -210,8 +216,15 @@ impl Session<'_> {
             self.terminal.interrupted(&format!("the report covers the runs that had finished; {next}"));
             return Exit::Interrupted;
         }
-        if !is_finished {
-            self.terminal.note(&format!("the --budget of {} is used up; {next}", self.arguments.budget));
+        match end {
+            End::Finished => {}
+            End::AtLimit => self.terminal.note(
+                "the search stopped at the `limit` in the file of --expect; to go further, remove that line or raise \
+                 the --budget",
+            ),
+            End::OutOfTime => {
+                self.terminal.note(&format!("the --budget of {} is used up; {next}", self.arguments.budget));
+            }
         }
         exit
     }

@@ -2,15 +2,52 @@
 
 use std::collections::BTreeSet;
 
+use rcsim_scenario::Span;
+
 use crate::judge::LONGEST_ID_MESSAGE;
 use crate::{Failure, Finding, Outcome};
 
 const HEAD: &str =
     "# Findings of `rcsim test` that do not fail it. A * at the end of a line stands for any text.\n";
 
-/// Each line is the ID of a finding, or its beginning and a `*`. A line that begins with `#` is a comment.
+const LIMIT_START: &str = "limit:";
+const LIMIT_COMMENT: &str =
+    "# The search that wrote this file got only this far. Remove the next line to let later ones go further.";
+
+/// Each line is the ID of a finding, or its beginning and a `*`. A line that begins with `#` is a comment, and one
+/// line may have a [`RunLimit`].
 #[derive(Clone, Debug, Default)]
-pub struct Accepted(Vec<String>);
+pub struct Accepted {
+    lines: Vec<String>,
+    limit: Option<RunLimit>,
+}
+
+/// How far an unfinished search has got. A search with its findings accepted has none to confirm, so with the same
+/// budget it would get further, and fail for old bugs that the first one has never reached.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct RunLimit {
+    /// The number of runs from the beginning of the search's order.
+    pub runs: usize,
+    /// The budget of that search. A longer one is a wish to get further.
+    pub budget: Span,
+}
+
+impl RunLimit {
+    fn parse(line: &str) -> Option<RunLimit> {
+        match Vec::from_iter(line.split(' '))[..] {
+            [LIMIT_START, runs, "run" | "runs", "with", "--budget", budget] => Some(RunLimit {
+                runs: runs.parse().ok().filter(|runs| *runs > 0)?,
+                budget: budget.parse().ok()?,
+            }),
+            _ => None,
+        }
+    }
+
+    fn line(self) -> String {
+        let noun = if self.runs == 1 { "run" } else { "runs" };
+        format!("{LIMIT_START} {} {noun} with --budget {}", self.runs, self.budget)
+    }
+}
 
 impl Accepted {
     /// Reads the text of a file.
@@ -18,16 +55,26 @@ impl Accepted {
     /// # Errors
     /// The number of the first wrong line, and what is wrong with it.
     pub fn parse(text: &str) -> Result<Accepted, (usize, String)> {
-        let (titles, mut lines) = (Outcome::ALL.map(|outcome| outcome.title("")), Vec::new());
+        let titles = Outcome::ALL.map(|outcome| outcome.title(""));
+        let mut lines = Vec::new();
+        let mut limit = None;
         for (line, number) in text.replace("\r\n", "\n").split(['\n', '\r']).zip(1..) {
             let line = Vec::from_iter(line.split_whitespace()).join(" ");
             if titles.iter().any(|title| line.starts_with(title)) {
                 lines.push(line);
+            } else if line.starts_with(LIMIT_START) {
+                let why = "a limit has the form `limit: 300 runs with --budget 5min`";
+                limit = Some(RunLimit::parse(&line).ok_or((number, why.to_owned()))?);
             } else if !line.is_empty() && !line.starts_with('#') {
                 return Err((number, format!("a finding begins with one of: {}", titles.join(", "))));
             }
         }
-        Ok(Accepted(lines))
+        Ok(Accepted { lines, limit })
+    }
+
+    /// The number of runs after which a search with this budget stops; `None` if it goes as far as it can.
+    pub fn most_runs(&self, budget: Span) -> Option<usize> {
+        self.limit.filter(|limit| budget <= limit.budget).map(|limit| limit.runs)
     }
 
     /// Whether a text is one that [`Accepted::text_for`] has begun.
@@ -35,32 +82,38 @@ impl Accepted {
         text.lines().next() == HEAD.lines().next()
     }
 
-    /// The text of a file that accepts these findings, and keeps its `earlier` text, which may be empty.
-    pub fn text_for(findings: &[Finding<'_>], earlier: &str) -> String {
-        let mut text = format!("{}\n", if earlier.is_empty() { HEAD } else { earlier }.trim_end());
+    /// The text of a file that accepts these findings. It keeps its `earlier` text, which may be empty, apart from the limit.
+    pub fn text_for(findings: &[Finding<'_>], earlier: &str, limit: Option<RunLimit>) -> String {
+        let start = if earlier.is_empty() { HEAD } else { earlier };
+        let kept =
+            start.trim_end().lines().filter(|line| !line.starts_with(LIMIT_START) && *line != LIMIT_COMMENT);
+        let mut text = String::from_iter(kept.flat_map(|line| [line, "\n"]));
         let mut known = BTreeSet::from_iter(earlier.lines());
         for id in findings.iter().flat_map(|it| &it.ids) {
             if known.insert(id) {
                 text += &format!("{id}\n");
             }
         }
+        if let Some(limit) = limit {
+            text += &format!("{LIMIT_COMMENT}\n{}\n", limit.line());
+        }
         text
     }
 
     pub(crate) fn covers(&self, failure: &Failure) -> bool {
-        self.0.iter().any(|line| accepts_failure(line, failure))
+        self.lines.iter().any(|line| accepts_failure(line, failure))
     }
 
     /// The lines that accept none of these failures.
     pub(crate) fn unused(&self, failures: &[&Failure]) -> Vec<&str> {
         let is_used = |line: &str| failures.iter().any(|failure| accepts_failure(line, failure));
-        self.0.iter().map(String::as_str).filter(|line| !is_used(line)).collect()
+        self.lines.iter().map(String::as_str).filter(|line| !is_used(line)).collect()
     }
 
     /// The lines without a `*` that accept failures of several tests, each with those tests.
     pub(crate) fn ambiguous<'a>(&self, failures: &[&'a Failure]) -> Vec<(&str, BTreeSet<&'a str>)> {
         let mut ambiguous = Vec::new();
-        for line in self.0.iter().filter(|line| !line.ends_with('*')) {
+        for line in self.lines.iter().filter(|line| !line.ends_with('*')) {
             // The other findings are about an error or a key, and are meant to cover all tests.
             let of_tests = failures.iter().filter(|it| !it.checks.is_empty() && it.id != *line);
             let accepted = of_tests.filter(|it| accepts_failure(line, it));
@@ -98,6 +151,22 @@ fn accepts(line: &str, id: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_limit_holds_up_to_its_budget_and_a_resumed_search_replaces_it() {
+        let budget = Span::from_secs(300);
+        let most_runs = |text: &str, budget| Accepted::parse(text).unwrap().most_runs(budget);
+        let first = Accepted::text_for(&[], "", Some(RunLimit { runs: 1, budget }));
+        assert_eq!(most_runs(&first, budget), Some(1));
+        assert_eq!(most_runs(&first, Span::from_secs(301)), None);
+        let second = Accepted::text_for(&[], &first, Some(RunLimit { runs: 1_200, budget }));
+        assert_eq!(most_runs(&second, Span::from_secs(60)), Some(1_200));
+        assert_eq!(Accepted::text_for(&[], &second, None), HEAD);
+        for wrong in ["limit: 0 runs with --budget 5min", "limit: 7 runs", "limit: 7 runs with --budget soon"]
+        {
+            assert_eq!(Accepted::parse(wrong).unwrap_err().0, 1, "{wrong}");
+        }
+    }
 
     #[test]
     fn a_line_holds_for_either_traceback_of_pytest() {

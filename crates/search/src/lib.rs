@@ -34,7 +34,7 @@ mod schedule;
 mod setup;
 mod suite;
 
-pub use accepted::Accepted;
+pub use accepted::{Accepted, RunLimit};
 pub use fault::fault_clauses;
 pub use flaky::{OTHER_SEEDS, with_other_seeds};
 pub use observed::{Ending, Observed};

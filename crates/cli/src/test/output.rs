@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use rcsim_report::shell;
-use rcsim_search::{Accepted, FailOn, Outline, Report, Results};
+use rcsim_search::{Accepted, FailOn, Outline, Report, Results, RunLimit};
 
 use super::page::{Page, Rerun};
 use crate::arguments::{ExploreFormat, MergeArguments, TestArguments};
@@ -31,6 +31,8 @@ pub(super) struct Searched<'a> {
     pub(super) results: &'a Results,
     /// The number of injections that were to be made.
     pub(super) due: usize,
+    /// How far it has got, for the file of `--write-expected`; `None` if later searches need no limit.
+    pub(super) limit: Option<RunLimit>,
 }
 
 pub(super) struct Output {
@@ -87,8 +89,8 @@ impl ExpectedFile {
         Ok(ExpectedFile { destination: Destination::open_new(path)?, earlier: String::new() })
     }
 
-    fn write(self, report: &Report<'_>) -> Result<(), CommandError> {
-        self.destination.write(&Accepted::text_for(&report.findings, &self.earlier))
+    fn write(self, report: &Report<'_>, limit: Option<RunLimit>) -> Result<(), CommandError> {
+        self.destination.write(&Accepted::text_for(&report.findings, &self.earlier, limit))
     }
 }
 
@@ -125,7 +127,7 @@ impl Output {
         rerun: Option<Rerun<'_>>,
         terminal: &Terminal,
     ) -> Result<Exit, CommandError> {
-        let Searched { outline, results, due } = *searched;
+        let Searched { outline, results, due, limit } = *searched;
         let mut report = Report::new(outline, results, due, &self.accepted);
         // A job that was cancelled must not leave a green report.
         if !interrupt::was_pressed() {
@@ -151,7 +153,7 @@ impl Output {
                 terminal.exact(&checks::written(format == ExploreFormat::Junit, &title, &report.checks()))
             }
         }?;
-        self.to_accept.map(|file| file.write(&report)).transpose()?;
+        self.to_accept.map(|file| file.write(&report, limit)).transpose()?;
         self.page.map(|file| Page { file, title: &title, rerun }.write(&report, terminal)).transpose()?;
         written.map(|()| Exit::Judged(report.verdict().0))
     }

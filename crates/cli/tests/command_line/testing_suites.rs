@@ -193,3 +193,23 @@ fn a_command_that_fails_beside_a_compose_file_is_told_that_only_redis_runs() {
     assert_says(&bash(&folder, "rcsim test both.yml -- false", 2), &["for another service"]);
     assert!(!bash(&folder, "rcsim test -- false", 2).stderr.contains("another service"));
 }
+
+/// The stored results of two runs stand for a search whose budget has ended after them.
+#[test]
+#[ignore = "slow"]
+fn a_search_goes_no_further_than_the_unfinished_one_whose_findings_it_accepts() {
+    let folder = workplace("suite-limit");
+    search(&folder, "--out first", "counts", 1);
+    bash(&folder, "mkdir cut; cp first/*.json* cut; head -n 3 first/test-runs.jsonl >cut/test-runs.jsonl", 0);
+    let cut = search(&folder, "--resume cut --budget 0s --write-expected known.txt", "counts", 1);
+    let runs = cut["runs_made"].as_u64().unwrap();
+    bash(&folder, &format!("grep -E '^limit: {runs} runs? with --budget 0s$' known.txt"), 0);
+    bash(&folder, "sed -i 's/budget 0s/budget 10min/' known.txt", 0);
+
+    let again = bash(&folder, &format!("rcsim test --expect known.txt --fail-on any -- {SHOP} counts"), 0);
+    assert_says(&again, &[&format!("it made only {runs} of"), "stopped at the `limit`"]);
+    for further in ["--fail-on any --budget 11min", ""] {
+        let report = search(&folder, &format!("--expect known.txt {further}"), "counts", 5);
+        assert_eq!(report["runs_made"], report["runs_due"], "{further}");
+    }
+}

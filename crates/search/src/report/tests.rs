@@ -52,7 +52,8 @@ fn one_resent_command_is_one_finding_with_its_tests_and_another_command_is_anoth
 #[test]
 fn a_written_line_accepts_only_its_own_test_and_an_old_one_all_with_a_warning() {
     let results = [ran_twice("INCR a", "a.py::test_once"), ran_twice("INCR b", "b.py::test_once")];
-    let written = with_report(&results[..1], "", true, |report| Accepted::text_for(&report.findings, ""));
+    let written =
+        with_report(&results[..1], "", true, |report| Accepted::text_for(&report.findings, "", None));
     let old = "wrong result: test_once: assert # == #";
     for (accepted, count, exit, warnings) in
         [(&*written, 1, 0, 0), (&written, 2, 1, 0), (old, 1, 0, 0), (old, 2, 0, 1)]
