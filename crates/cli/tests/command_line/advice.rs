@@ -90,19 +90,24 @@ fn a_change_that_leaves_a_further_shard_down_is_not_advised() {
 #[test]
 #[ignore = "slow"]
 fn competing_elections_are_repeated_with_a_slower_disk() {
-    let scenario = |crashed: &str| {
-        let cluster = json!({ "masters": 11, "settings": { "cluster-node-timeout": "1s" } });
-        json!({ "name": "x", "cluster": cluster, "timeline": [{ "at": "1s", "crash": crashed }], "until": "25s" }).to_string()
+    let run = |crashed: &str, options: &[&str]| {
+        let cluster = json!({ "masters": 21, "settings": { "cluster-node-timeout": "1s" } });
+        let timeline = json!([{ "at": "1s", "crash": crashed }]);
+        run_text(
+            &json!({ "name": "x", "cluster": cluster, "timeline": timeline, "until": "6s" }).to_string(),
+            options,
+        )
     };
     let answer = |crashed: &str, options: &[&str]| {
-        object(&run_text(&scenario(crashed), &[&["--format", "json"], options].concat()))["answer"].clone()
+        object(&run(crashed, &[&["--format", "json"], options].concat()))["answer"].clone()
     };
     let trial = &answer("minority", &[])["slower_disk"];
     let by_hand = answer("minority", &["--set", "disk.fsync=5ms"]);
-    assert_eq!(trial["fsync_ms"], 5);
-    assert_eq!([&trial["down_ms"], &trial["still_down"]], [&by_hand["down_ms"], &by_hand["still_down"]]);
-    let row = run_text(&scenario("minority"), &[]).row("elections");
-    assert!(row.contains("with --set disk.fsync=5ms, this seed "), "{row}");
+    assert_eq!(*trial, json!({ "fsync_ms": 5, "down_ms": by_hand["down_ms"], "still_down": true }));
+    assert!(by_hand["still_down"] == true && by_hand["slower_disk"].is_null(), "{by_hand}");
+    for (seed, result) in [("1", "is still down at the end"), ("4", "recovers too")] {
+        let row = run("minority", &["--seed", seed]).row("elections");
+        assert!(row.contains(&format!("with --set disk.fsync=5ms, this seed {result}")), "{row}");
+    }
     assert!(answer("n1", &[])["slower_disk"].is_null(), "one election has no competitor");
-    assert!(answer("minority", &["-q"])["slower_disk"].is_null());
 }

@@ -26,7 +26,7 @@ fn trial_in_words(trial: SlowerDisk, impact: &Impact) -> String {
     };
     let down = rounded(outage.down_ns);
     if outage.is_still_down {
-        return format!("with {option}, this seed does not recover: still down after {down}");
+        return format!("with {option}, this seed is still down at the end, after {down}");
     }
     let own = rounded(impact.down_ns().unwrap_or_default());
     format!("with {option}, this seed recovers too: down for {down} instead of {own}")
