@@ -12,6 +12,7 @@ mod screen;
 use std::io::{self, IsTerminal};
 
 use clap::Parser;
+use rcsim_lab::exercise::BUILT_IN;
 use rcsim_lab::lesson::number_of;
 
 use crate::arguments::{Arguments, CliCommand, LearnArguments, LessonFormat};
@@ -92,18 +93,26 @@ fn course() -> impl Iterator<Item = (u32, library::Embedded)> {
     library::ALL.iter().filter_map(number)
 }
 
-/// A line for each lesson.
+/// A line for each lesson and each exercise.
 fn contents() -> String {
-    let line = |(number, lesson): (u32, library::Embedded)| {
-        let vocabulary = rcsim_runner::vocabulary();
-        let (scenario, _) = rcsim_scenario::check(lesson.text, lesson.name, &vocabulary, &[]);
-        scenario.map(|scenario| format!("{number:>3}  {}\n", scenario.name)).unwrap_or_default()
+    let lesson = |(number, lesson): (u32, library::Embedded)| {
+        format!("{number:>3}  {}\n", title(lesson.name, lesson.text))
     };
-    let lines: String = course().map(line).collect();
+    let lessons: String = course().map(lesson).collect();
+    let width = BUILT_IN.iter().map(|(name, _)| name.len()).max().unwrap_or(0);
+    let exercise =
+        |(name, text): &(&str, &str)| format!("  rcsim lab {name:width$}  # {}\n", title(name, text));
+    let exercises: String = BUILT_IN.iter().map(exercise).collect();
     format!(
-        "Lessons on how Redis Cluster works, with a cluster that you can pause, query and \
-         break:\n\n{lines}\nrcsim learn 1\n"
+        "Lessons on how Redis Cluster works, with a cluster that you can pause, query and break:\n\n{lessons}\n\
+         Exercises, which you solve in the browser:\n\n{exercises}\nrcsim learn 1\n"
     )
+}
+
+/// The title of an embedded scenario.
+fn title(name: &str, text: &str) -> String {
+    let (scenario, _) = rcsim_scenario::check(text, name, &rcsim_runner::vocabulary(), &[]);
+    scenario.map(|scenario| scenario.name).unwrap_or_default()
 }
 
 #[cfg(test)]
@@ -143,6 +152,7 @@ mod tests {
                     Ok(Some(CliCommand::Run(it))) => (it.scenario.expect("a scenario"), it.common),
                     Ok(Some(CliCommand::Explain(it))) => (it.scenario.expect("a scenario"), it.common),
                     Ok(Some(CliCommand::Explore(it))) => (it.scenario.expect("a scenario"), it.common),
+                    Ok(Some(CliCommand::Lab(it))) => (it.scenario.expect("a scenario"), it.common),
                     Ok(Some(CliCommand::Cli(it))) => (it.scenario, it.common),
                     Ok(Some(CliCommand::List(_))) => continue,
                     other => panic!("lesson {number} proposes {line}: {other:?}"),

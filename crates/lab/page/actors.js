@@ -56,10 +56,12 @@ export function drawActor(parent, { name, kind, box }) {
  * @param {number} ms
  * @returns {[string, string]}
  */
-export function resultOf({ hops, to }, index, ms) {
+export function resultOf({ words, hops, to }, index, ms) {
   const { reply, isError } = hops[index];
   if (index === hops.length - 1 && (to === null || to > ms + 1e-6)) return ["waits", "no reply yet"];
   if (reply === null) return ["refused", "no reply"];
+  // WAIT reports too few replicas with an ordinary number, not with an error.
+  if (!isError && words[0].toUpperCase() === "WAIT" && Number(reply) < Number(words[1])) return ["refused", reply];
   if (!isError) return ["answered", reply.length > LONGEST_REPLY ? `${reply.slice(0, LONGEST_REPLY)}…` : reply];
   const [code] = reply.split(" ");
   return [code === "MOVED" || code === "ASK" ? "redirected" : "refused", code];

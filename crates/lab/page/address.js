@@ -33,6 +33,7 @@ export class Address {
     if (isRecorded()) return `#${Math.round(now.ms * 1000) / 1e6}s`;
     const view = {
       lesson: now.lesson && !beside ? now.lesson.step + 1 : undefined,
+      introduction: now.lesson?.isAtIntroduction || undefined,
       beside: beside ? written(beside.plan) : undefined,
       isRight: beside && shown[1] === now ? true : undefined,
       lecture: this.lecture.isOn || undefined,
@@ -70,7 +71,7 @@ export class Address {
     const plan = await read(link);
     const { branches } = this.screen;
     if (link.lesson) {
-      await this.course.openLesson(planOf({ ...plan, seed: String(plan.scenario.seed ?? 1) }), link.lesson - 1);
+      await this.course.openLesson(planOf({ ...plan, seed: String(plan.scenario.seed ?? 1) }), link.introduction ? undefined : link.lesson - 1);
       // What was done after that can be taken back, and leads back to the lesson.
       if (!branches.lesson?.isAbout(plan)) branches.change((it) => Object.assign(it, plan));
     } else {

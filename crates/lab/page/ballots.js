@@ -1,22 +1,51 @@
 // The votes of an election on the stage: an arrow for each that was counted, and each master's answers beside it.
 
 import { joinNodes } from "lab/arrows.js";
+import { wrapped } from "lab/notes.js";
 
-/** @typedef {{ voter: number, candidate: number, kind: "granted" | "denied" | "counted" }} Ballot */
+/** @typedef {import("./states.js").StateHistory} StateHistory */
+
+/**
+ * @typedef {object} Ballot
+ * @property {number} voter
+ * @property {number} candidate
+ * @property {"granted" | "denied" | "counted"} kind
+ * @property {number} [epoch] of a granted vote
+ * @property {string} [why] a vote was denied
+ */
 
 /** With more voters than this, their labels would hide the arrows. */
-const LABELLED = 5;
+export const LABELLED = 5;
 
 /**
  * What has happened in an election so far, in order of time.
  * @param {import("./types.js").Election | null} election
+ * @param {StateHistory} history
  * @param {number} ms
  * @returns {Ballot[]}
  */
-export function ballotsAt(election, ms) {
-  const kinds = /** @type {const} */ (["granted", "denied", "counted"]);
-  const all = (election?.candidates ?? []).flatMap((it) => kinds.flatMap((kind) => it[kind].map(([at, voter]) => ({ at, voter, candidate: it.place, kind }))));
+export function ballotsAt(election, history, ms) {
+  /** @type {(Ballot & { at: number })[]} */
+  const all = [];
+  for (const { place: candidate, granted, denied, counted } of election?.candidates ?? []) {
+    for (const [at, voter] of granted) all.push({ at, voter, candidate, kind: "granted", epoch: history.at(at)[voter].voted });
+    for (const [at, voter, why] of denied) all.push({ at, voter, candidate, kind: "denied", why });
+    for (const [at, voter] of counted) all.push({ at, voter, candidate, kind: "counted" });
+  }
   return all.filter(({ at }) => at <= ms + 1e-6).sort((a, b) => a.at - b.at);
+}
+
+/**
+ * The epoch in a vote, or in a request to a node that may vote.
+ * @param {import("./types.js").Packet} packet
+ * @param {StateHistory} history
+ * @returns {number | undefined} nothing for other messages
+ */
+export function electionEpochOf([sent, , from, to, kind], history) {
+  if (kind !== "auth-req" && kind !== "auth-ack") return undefined;
+  const states = history.at(sent);
+  if (kind === "auth-ack") return states[from]?.voted;
+  return states[to]?.slots ? states[from]?.newest : undefined;
 }
 
 /**
@@ -26,12 +55,19 @@ export function ballotsAt(election, ms) {
  * @param {string[]} names
  */
 export function drawBallots({ arrows, labels }, room, ballots, names) {
-  /** @type {Map<number, string[]>} */
+  /** @type {Map<number, Ballot[]>} */
   const answers = new Map();
-  for (const { voter, candidate, kind } of ballots) {
-    const earlier = answers.get(voter) ?? [];
-    if (kind === "counted") joinNodes(arrows, room.layout, voter, candidate, "ballot");
-    else answers.set(voter, [...earlier, `${earlier.length ? "then" : names[voter]} ${kind === "granted" ? "voted for" : "refused"} ${names[candidate]}`]);
+  // The arrows keep a distance from the nodes, whose epoch tags would cover their heads.
+  const layout = { ...room.layout, radius: room.layout.radius * 1.25 };
+  for (const ballot of ballots) {
+    if (ballot.kind === "counted") joinNodes(arrows, layout, ballot.voter, ballot.candidate, "ballot");
+    else answers.set(ballot.voter, [...(answers.get(ballot.voter) ?? []), ballot]);
   }
-  if (answers.size <= LABELLED) answers.forEach((lines, voter) => room.labelNodes(labels, [voter], lines, ""));
+  if (answers.size > LABELLED) return;
+  for (const [voter, own] of answers) {
+    const short = own.map(({ kind, candidate }, index) => `${index ? "then" : names[voter]} ${kind === "granted" ? "voted for" : "refused"} ${names[candidate]}`);
+    const full = own.flatMap(({ epoch, why }, index) => (why ? [`${short[index]}:`, ...wrapped(why)] : [short[index], `in epoch ${epoch}`]));
+    // A small stage may have room only for the answers themselves.
+    if (!room.labelNodes(labels, [voter], full, "")) room.labelNodes(labels, [voter], short, "");
+  }
 }

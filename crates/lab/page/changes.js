@@ -9,6 +9,7 @@ import { isRecorded } from "lab/recorded-page.js";
 /** @typedef {import("./types.js").Entry} Entry */
 /** @typedef {import("./types.js").Plan} Plan */
 /** @typedef {import("./screen.js").Screen} Screen */
+/** Tells the reader why a change was refused. @typedef {(error: unknown) => void} Refuse */
 
 export class Changes {
   /** @param {Screen} screen */
@@ -35,39 +36,47 @@ export class Changes {
   /**
    * Changes the whole run, not one moment of it: the reader sees it from its first event on.
    * @param {(plan: Plan) => void} change
+   * @param {Refuse} [refuse]
    */
-  changeAll(change) {
-    return this.change(change, () => this.screen.showFromFirstEvent());
+  changeAll(change, refuse) {
+    return this.change(change, () => this.screen.showFromFirstEvent(), refuse);
   }
 
   /**
    * @param {(plan: Plan) => void} change
    * @param {() => Promise<void>} [show]
+   * @param {Refuse} [refuse]
+   * @returns {Promise<boolean>} whether the change was made
    */
-  async change(change, show = () => this.screen.show(true)) {
+  async change(change, show = () => this.screen.show(true), refuse = report) {
     this.branches.change(change);
     try {
       await show();
       keepFocus();
+      return true;
     } catch (error) {
       this.branches.undo();
       this.draw();
-      report(error);
+      refuse(error);
+      return false;
     }
   }
 
   /**
    * Does something to the cluster, now.
    * @param {Entry} entry
+   * @param {Refuse} [refuse]
+   * @returns {Promise<boolean>} whether it was done
    */
-  async act(entry) {
+  async act(entry, refuse) {
     // Behind everything that belongs to this moment.
     const at = Math.floor(this.screen.time.ms) + 1;
     notify(`${clock(at)}: ${wordsOf(entry)}`);
-    await this.change((plan) => plan.acts.push({ at: `${at}ms`, ...entry }));
+    if (!(await this.change((plan) => plan.acts.push({ at: `${at}ms`, ...entry }), undefined, refuse))) return false;
     const { plan, run } = this.screen.stage;
     if (entry.cli) this.screen.views.showTerminal();
     if (idleActs(plan, run).includes(plan.acts.length - 1)) notify(`This has no effect: ${wordsOf(entry)}. ${whyIdle(entry)}`);
+    return true;
   }
 
   /**
@@ -83,22 +92,24 @@ export class Changes {
    * Changes a setting of all nodes.
    * @param {string} name
    * @param {string} value empty for that of the scenario
+   * @param {Refuse} refuse
    */
-  set(name, value) {
+  set(name, value, refuse) {
     const change = (/** @type {Plan} */ plan) => {
       plan.settings = { ...plan.settings, [name]: value };
       if (!value) delete plan.settings[name];
       if (name === "cluster-node-timeout") plan.timeout = null;
     };
-    return this.change(change, () => this.screen.show(false));
+    return this.change(change, () => this.screen.show(false), refuse);
   }
 
   /**
    * Starts again with another number of nodes. The reader's acts named nodes of the old cluster, so they go.
    * @param {import("./types.js").ClusterSize} size
+   * @param {Refuse} refuse
    */
-  resize(size) {
-    return this.changeAll((plan) => Object.assign(plan, { size, acts: [] }));
+  resize(size, refuse) {
+    return this.changeAll((plan) => Object.assign(plan, { size, acts: [] }), refuse);
   }
 
   /**

@@ -17,6 +17,8 @@ export class Course {
     this.branches = screen.branches;
     /** The names of the lessons. @type {string[]} */
     this.lessons = [];
+    /** The lessons and then the first exercise, in the order of the course. @type {{ name: string, title: string }[]} */
+    this.path = [];
   }
 
   /**
@@ -30,6 +32,8 @@ export class Course {
       add(button, "small", {}, piece.about);
     }
     this.lessons = lessons.map((lesson) => lesson.name);
+    const numbered = lessons.map(({ name, title }, index) => ({ name, title: `${index + 1}. ${title}` }));
+    this.path = [...numbered, ...exercises.slice(0, 1).map(({ name }) => ({ name, title: "the first exercise" }))];
     lessons.forEach((lesson, index) => {
       addButton(byId("course"), `${index + 1}  ${lesson.title}`, () => void this.open({ name: lesson.name }));
     });
@@ -74,7 +78,7 @@ export class Course {
 
   /**
    * @param {Plan} plan of a scenario with a lesson
-   * @param {number} [step] the one to go to at once; without it, time runs to the first one
+   * @param {number} [step] the one to go to at once; without it, the lesson opens with its introduction
    */
   async openLesson(plan, step) {
     document.body.classList.add("busy");
@@ -86,6 +90,7 @@ export class Course {
       branch.lesson = new Lesson(byId("lesson-panel"), plan, steps, {
         goTo: (ms, plays) => (plays ? this.screen.time.approach(ms) : this.screen.time.seek(ms)),
         open: (number) => void this.open({ name: this.lessons[number - 1] }),
+        sequel: this.sequelOf(plan),
         end: () => {
           delete branch.lesson;
           this.draw();
@@ -94,12 +99,20 @@ export class Course {
         drawn: () => this.arrange(),
       });
       this.draw();
-      branch.lesson.show(step ?? 0, step === undefined);
+      if (step === undefined) branch.lesson.begin();
+      else branch.lesson.show(step, false);
     } catch (error) {
       report(error);
     } finally {
       document.body.classList.remove("busy");
     }
+  }
+
+  /** What follows a lesson of the course. @param {Plan} plan */
+  sequelOf(plan) {
+    const index = this.lessons.indexOf(plan.from);
+    const next = index < 0 ? undefined : this.path[index + 1];
+    return next && { title: next.title, open: () => void this.open({ name: next.name }) };
   }
 
   /** Shows the lesson of the current branch. */

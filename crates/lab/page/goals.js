@@ -2,7 +2,7 @@
 
 import { add, addButton, byId, counted } from "lab/dom.js";
 import { ask } from "lab/engine.js";
-import { report } from "lab/notice.js";
+import { report, reportAtField } from "lab/notice.js";
 import { answerOf, isChanged, restoredPlan, scenarioOf } from "lab/plan.js";
 import { runOf } from "lab/runs.js";
 import { saveJson } from "lab/share.js";
@@ -65,8 +65,9 @@ export function drawExercise(changes) {
  */
 function drawSetting(parent, plan, name, changes) {
   const attributes = { type: "text", id: `setting-${name}`, value: scenarioOf(plan).cluster?.settings?.[name], placeholder: "default", spellcheck: "false", autocapitalize: "off" };
-  const input = /** @type {HTMLInputElement} */ (add(add(parent, "label", {}, name), "input", attributes));
-  input.addEventListener("change", () => void changes.set(name, input.value.trim()));
+  const row = add(parent, "div", { class: "setting" });
+  const input = /** @type {HTMLInputElement} */ (add(add(row, "label", {}, name), "input", attributes));
+  input.addEventListener("change", () => void changes.set(name, input.value.trim(), (error) => reportAtField(input, row, error)));
 }
 
 /**

@@ -1,9 +1,9 @@
 // A lesson: the point of each step, its question, and the way from step to step.
 //
-// A step shows the stage, the first paragraph of its text, and at most one exhibit: the last commands, or one table. The rest
-// waits under "More", and the lab's controls until the reader asks for them or changes the run.
+// A lesson opens with its description. A step shows the stage, its text, and at most one exhibit: the last commands, or one
+// table. The rest waits under "More", and the lab's controls until the reader asks for them or changes the run.
 
-import { add, addButton, byId, clock } from "lab/dom.js";
+import { add, addButton, byId } from "lab/dom.js";
 import { isChanged } from "lab/plan.js";
 import { SHOWN, drawQuestion } from "lab/question.js";
 
@@ -15,6 +15,7 @@ import { SHOWN, drawQuestion } from "lab/question.js";
  * @typedef {object} Actions
  * @property {(ms: number, plays: boolean) => void} goTo shows the moment of a step, or lets time run until it comes
  * @property {(number: number) => void} open opens another lesson
+ * @property {{ title: string, open: () => void } | undefined} sequel what follows this lesson in the course
  * @property {() => void} end closes this one
  * @property {() => void} drawn the step needs other things of the page
  */
@@ -25,6 +26,10 @@ const VIEWS = { beliefs: "Beliefs", slots: "Slots" };
 const COMMANDS = 2, OUTPUT = 4;
 /** The epoch in the words for an event. A step that does not speak of epochs leaves it out. */
 const EPOCH = / (?:with config|in) epoch \d+/;
+/** The moment beside the introduction, in ms. At 0, nodes that start with the run would look dead. */
+const STARTED = 10;
+/** The start of a line that was typed into an open redis-cli. */
+const PROMPT = /^\s*\S+:\d+> /;
 
 export class Lesson {
   /**
@@ -39,6 +44,8 @@ export class Lesson {
     this.steps = steps;
     this.actions = actions;
     this.step = 0;
+    /** Whether the introduction waits for the reader to start. It has no number, because links count the steps. */
+    this.isAtIntroduction = false;
     /** Whether time has still to run to the stop of this step. */
     this.isAhead = false;
     /** The answer that was chosen at each step. @type {(number | null)[]} */
@@ -49,7 +56,7 @@ export class Lesson {
 
   /** When the next stop is; never, if the run is there already. */
   get stop() {
-    return this.isAhead ? (this.steps[this.step].t ?? Infinity) : Infinity;
+    return this.isAhead && !this.isAtIntroduction ? (this.steps[this.step].t ?? Infinity) : Infinity;
   }
 
   /** The stage has the details that this step speaks of. @returns {import("./stage.js").Details} */
@@ -60,6 +67,7 @@ export class Lesson {
     const isAtStop = !this.isAhead && !this.hasControls;
     return {
       epochs: /config epoch/i.test(text),
+      currentEpochs: /(?<!config )epoch/i.test(says.join()),
       suspicions: isWanted(/FAIL\b/),
       votes: isWanted(/\bvot/),
       clients: isWanted(/client/),
@@ -72,7 +80,7 @@ export class Lesson {
   /** The view of the nodes that this step shows, if it has no commands to show. */
   get view() {
     const { says, shows, programs } = this.steps[this.step];
-    if (this.hasControls || programs?.length) return undefined;
+    if (this.hasControls || this.isAtIntroduction || programs?.length) return undefined;
     return shows ? VIEWS[shows.side] : /\bnews\b/.test(says[0]) ? "News" : undefined;
   }
 
@@ -84,12 +92,36 @@ export class Lesson {
     return !isChanged(plan) && plan.seed === this.plan.seed;
   }
 
+  /** The paragraphs that say what the lesson is about. @returns {string[]} */
+  get introduction() {
+    return [this.plan.scenario.description ?? []].flat().flatMap((text) => text.split("\n")).filter(Boolean);
+  }
+
+  /** Whether this step has a question whose right answer is not on the screen yet. */
+  get isUnsolved() {
+    const { question } = this.steps[this.step];
+    const answer = this.answers[this.step];
+    return Boolean(question) && answer !== SHOWN && !question?.answers[answer ?? -1]?.right;
+  }
+
+  /** Shows the introduction, or the first step of a lesson that has none. */
+  begin() {
+    if (!this.introduction.length) return this.show(0, true);
+    this.step = 0;
+    this.isAtIntroduction = true;
+    this.isAhead = true;
+    this.draw();
+    this.actions.goTo(Math.min(STARTED, this.steps[0].t ?? 0), false);
+    this.focus();
+  }
+
   /**
    * @param {number} step
    * @param {boolean} plays whether time runs to its stop
    */
   show(step, plays) {
     this.step = step;
+    this.isAtIntroduction = false;
     const { t } = this.steps[step];
     this.isAhead = t !== null;
     this.draw();
@@ -105,15 +137,17 @@ export class Lesson {
     if (hadFocus) this.focus();
   }
 
-  /** The stop of this step, then the answer to its question, then the next step. */
+  /** The stop of this step, then the answer to its question, then the next step, and at last the next lesson. */
   next() {
-    const { question, t } = this.steps[this.step];
-    if (this.isAhead && t !== null) this.actions.goTo(t, false);
-    else if (question && this.answers[this.step] === null) {
+    const { t } = this.steps[this.step];
+    if (this.isAtIntroduction) this.show(0, true);
+    else if (this.isAhead && t !== null) this.actions.goTo(t, false);
+    else if (this.isUnsolved) {
       this.answers[this.step] = SHOWN;
       this.draw();
       this.focus(".right");
     } else if (this.step + 1 < this.steps.length) this.show(this.step + 1, true);
+    else if (this.actions.sequel) this.actions.sequel.open();
     else this.actions.end();
   }
 
@@ -124,7 +158,12 @@ export class Lesson {
       this.answers[step] = null;
       this.draw();
       this.focus();
-    } else if (step > 0) this.show(step - 1, false);
+    } else this.showPrevious();
+  }
+
+  showPrevious() {
+    if (this.step > 0) this.show(this.step - 1, false);
+    else if (this.introduction.length) this.begin();
   }
 
   /** @param {number} answer */
@@ -144,26 +183,50 @@ export class Lesson {
 
   draw() {
     const { panel, step } = this;
-    const { says, programs, question, t } = this.steps[step];
+    const { programs, question } = this.steps[step];
     panel.replaceChildren();
     panel.scrollTop = 0;
     this.drawHead();
-    if (this.isAhead) add(panel, "p", { class: "ahead" }, `The next stop is at ${clock(t ?? 0)}.`);
-    else drawPoint(add(panel, "p", { class: "point" }), says[0] ?? "");
+    this.drawText();
     if (question && !this.isAhead) drawQuestion(panel, question, { chosen: this.answers[step], isOpen: false }, (index) => this.choose(index));
-    const isOpen = question && this.answers[step] === null;
-    const onward = this.isAhead ? "Go there now" : isOpen ? "Show the answer" : step + 1 === this.steps.length ? "End" : "Continue";
-    addButton(add(panel, "div", { class: "way" }), onward, () => this.next(), { class: "strong", title: `${onward} (.)` });
+    this.drawWay();
     if (!this.isAhead) this.drawMore();
     drawCommands(byId("typed"), this.isAhead ? [] : (programs ?? []));
     this.actions.drawn();
   }
 
+  drawText() {
+    const { panel } = this;
+    if (!this.isAhead) {
+      const [point = "", ...details] = this.steps[this.step].says;
+      drawPoint(add(panel, "p", { class: "point" }), point);
+      for (const text of details) drawPoint(add(panel, "p", { class: "detail" }), text);
+      return;
+    }
+    for (const text of this.step === 0 ? this.introduction : []) drawPoint(add(panel, "p", { class: "introduction" }), text);
+    if (!this.isAtIntroduction) add(panel, "p", { class: "ahead" }, "The cluster is running. The lesson continues in a moment.");
+  }
+
+  /** The button that leads on, and at the end of a lesson of the course also one that stays in the lab. */
+  drawWay() {
+    const { sequel, end } = this.actions;
+    const isOver = !this.isAhead && !this.isUnsolved && this.step + 1 === this.steps.length;
+    let onward = "Continue";
+    if (this.isAtIntroduction) onward = "Start";
+    else if (this.isAhead) onward = "Skip ahead";
+    else if (this.isUnsolved) onward = "Show the answer";
+    else if (isOver) onward = sequel ? `Next: ${sequel.title}` : "End";
+    const way = add(this.panel, "div", { class: "way" });
+    addButton(way, onward, () => this.next(), { class: "strong", title: `${onward} (.)` });
+    if (isOver && sequel) addButton(way, "End", end);
+  }
+
   drawHead() {
     const head = add(this.panel, "div", { class: "head" });
-    addButton(head, "‹", () => this.show(this.step - 1, false), { class: "close", "aria-label": "Back", disabled: this.step === 0 });
+    const isFirst = this.isAtIntroduction || (this.step === 0 && !this.introduction.length);
+    addButton(head, "‹", () => this.showPrevious(), { class: "close", "aria-label": "Back", disabled: isFirst });
     const title = add(head, "h2", { tabindex: -1 }, `${this.plan.scenario.name} `);
-    add(title, "small", {}, `${this.step + 1} of ${this.steps.length}`);
+    if (!this.isAtIntroduction) add(title, "small", {}, `${this.step + 1} of ${this.steps.length}`);
     addButton(head, "×", this.actions.end, { class: "close", "aria-label": "End the lesson" });
   }
 
@@ -171,8 +234,8 @@ export class Lesson {
     const { happened, programs, says, shows, tries } = this.steps[this.step];
     const more = add(this.panel, "details", { class: "more" });
     add(more, "summary", {}, "More");
-    const about = this.step ? [] : [this.plan.scenario.description ?? []].flat();
-    for (const text of [...says.slice(1), ...about]) add(more, "p", {}, text);
+    // The style sheet shows these instead of the step's own where a phone or large type leaves no room for them.
+    for (const text of says.slice(1)) add(more, "p", { class: "detail" }, text);
     if (shows) addLines(more, `Table: ${shows.side}`, shows.lines);
     if (programs?.length) addLines(more, "What the programs printed", programs);
     if (happened?.length) addLines(more, "Table: what happened since the last stop", happened);
@@ -211,7 +274,9 @@ function drawCommands(parent, lines) {
   parent.replaceChildren();
   for (const [typed, ...output] of commands.slice(-COMMANDS).map((command) => command.split("\n"))) {
     add(parent, "span", {}, `${typed.replaceAll(/\{(id|ip)-of:(\w+)\}/g, (_, what, node) => `<${what.toUpperCase()}\u00a0of\u00a0${node}>`)}\n`);
-    add(parent, "b", {}, `${[...(output.length > OUTPUT ? ["  …"] : []), ...output.slice(-OUTPUT)].join("\n")}\n`);
+    // In a session, each reply needs the command above it.
+    const isCut = output.length > OUTPUT && !output.some((line) => PROMPT.test(line));
+    for (const line of isCut ? ["  …", ...output.slice(-OUTPUT)] : output) add(parent, PROMPT.test(line) ? "span" : "b", {}, `${line}\n`);
   }
 }
 

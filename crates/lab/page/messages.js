@@ -8,8 +8,9 @@ import { distance, towards } from "lab/layout.js";
 
 /** The outline of each kind of message. @type {Record<string, string>} */
 const SHAPES = {
-  ping: "M-3 0a3 3 0 1 0 6 0a3 3 0 1 0 -6 0",
-  pong: "M-3 0a3 3 0 1 0 6 0a3 3 0 1 0 -6 0",
+  // Circles stand for nodes, so these two are arrowheads that point to their receiver.
+  ping: "M-2 -4l4 4l-4 4",
+  pong: "M-4 -4l4 4l-4 4m5 -8l4 4l-4 4",
   meet: "M0 -5l5 5l-5 5l-5 -5z",
   fail: "M0 -8l8 14h-16z",
   "auth-req": "M0 -8l8 8l-8 8l-8 -8z",
@@ -21,6 +22,9 @@ const SHAPES = {
 
 /** While the run plays, more PINGs and PONGs than this are not drawn at once: they would hide everything else. */
 const MOST_PINGS = 40;
+
+/** In a larger cluster, the epochs of moving messages would cover each other. */
+const FEW_NODES = 12;
 
 /** Messages keep this far to the right, so that those in opposite directions pass each other. */
 const LANE = 5;
@@ -81,7 +85,7 @@ export function positionOf([sent, read, from, to, , due], { points, radius }, ms
  * @param {(packet: Packet) => void} open
  * @param {(place: number) => boolean} isVoter
  */
-export function drawMessages(layers, layout, { packets, dropped, ms, shown }, open, isVoter) {
+export function drawMessages(layers, layout, { packets, dropped, ms, shown, epochOf }, open, isVoter) {
   layers.trails.replaceChildren();
   layers.packets.replaceChildren();
   for (const { from, to } of dropped) {
@@ -105,7 +109,11 @@ export function drawMessages(layers, layout, { packets, dropped, ms, shown }, op
     const shape = read === null && due === null ? "lost" : kind;
     const group = add(layers.packets, "g", { class: `message${isMinor ? " minor" : ""}`, "data-way": `${from} ${to}`, "data-type": kind, transform: `translate(${x.toFixed(1)} ${y.toFixed(1)})` });
     add(group, "circle", { r: 10 });
-    add(group, "path", { class: `packet ${shape}`, d: SHAPES[shape] ?? SHAPES.other });
+    const degrees = (Math.atan2(layout.points[to].y - start.y, layout.points[to].x - start.x) * 180) / Math.PI;
+    add(group, "path", { class: `packet ${shape}`, d: SHAPES[shape] ?? SHAPES.other, transform: isPing(shape) && `rotate(${degrees.toFixed(0)})` });
+    // A message that stands still gets a label that covers nothing (overlay.js).
+    const epoch = shown && layout.points.length <= FEW_NODES ? epochOf(packet) : undefined;
+    if (epoch !== undefined) add(group, "text", { class: "note carried", y: -12 }, `epoch ${epoch}`);
     group.addEventListener("click", () => open(packet));
   }
 }

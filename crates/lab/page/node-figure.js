@@ -20,6 +20,7 @@ import { isMember } from "lab/states.js";
  * @property {Suspicion[]} suspicions
  * @property {number | null} left how many ms are left until it asks for votes
  * @property {boolean} gauges whether it shows how much data it has, and that it sees the cluster down
+ * @property {{ number: number, isAhead: boolean } | null} epoch its current epoch if that is shown, and whether another node has a lower one
  */
 
 /** @typedef {{ at: Point, radius: number }} Place */
@@ -72,7 +73,7 @@ export function drawFigure(group, where, figure) {
   const place = UNIT;
   const { at, radius } = place;
   const scale = where.radius / radius;
-  const { name, state, colour, suspicions, gauges } = figure;
+  const { name, state, colour, suspicions, gauges, epoch } = figure;
   const runs = state.process === "runs";
   const role = !runs ? state.process : state.master ? "master" : "replica";
   group.setAttribute("class", `node ${role} ${colour}`);
@@ -89,10 +90,25 @@ export function drawFigure(group, where, figure) {
   if (!runs || (gauges && !state.ok)) drawBadge(group, place, state.process);
   const opinion = drawSuspicions(around, place, suspicions);
   const says = (runs && drawElection(group, place, figure)) || (runs && (gauges || state.master) && dataInWords(state).text && opinion.mark === "soft" ? dataInWords(state) : opinion);
+  if (epoch && scale >= 0.7) drawEpoch(group, place, epoch);
   const is = { runs: state.master ? "a master" : "a replica", paused: "paused", down: "dead", off: "without power" }[state.process];
   const alarm = runs && !state.ok ? ", sees the cluster down" : "";
-  group.setAttribute("aria-label", `${name}, ${is}${alarm}${says.text ? `, ${says.text}` : ""}`);
+  group.setAttribute("aria-label", `${name}, ${is}${alarm}${says.text ? `, ${says.text}` : ""}${epoch ? `, epoch ${epoch.number}` : ""}`);
   return says;
+}
+
+/**
+ * A tag at the lower edge of the node.
+ * @param {Element} group
+ * @param {Place} place
+ * @param {NonNullable<Figure["epoch"]>} epoch
+ */
+function drawEpoch(group, { at, radius }, { number, isAhead }) {
+  const text = `epoch ${number}`;
+  const width = 5.8 * text.length + 6;
+  const tag = add(group, "g", { class: `epoch${isAhead ? " newer" : ""}` });
+  add(tag, "rect", { x: at.x - width / 2, y: at.y + radius - 9, width, height: 13, rx: 6.5 });
+  add(tag, "text", { x: at.x, y: at.y + radius + 0.5 }, text);
 }
 
 /**

@@ -1,6 +1,7 @@
 // The menu "Operate": splits, new nodes, resharding, a rollout, any redis-cli line, and the size of the cluster.
 
 import { add, addButton, byId } from "lab/dom.js";
+import { reportAtField } from "lab/notice.js";
 import { addNode, reshard, split, typed } from "lab/operations.js";
 import { scenarioOf, sizeOf } from "lab/plan.js";
 import { isMember } from "lab/states.js";
@@ -24,13 +25,28 @@ export function offerOperations(changes) {
     };
     drawSplit(addRow(menu, "Partition"), stage, act);
     drawMembers(addRow(menu, "Nodes"), stage, act);
-    drawReshard(addRow(menu, "Slots"), stage, act);
-    drawCommand(addRow(menu, "redis-cli"), stage, act);
-    drawSize(addRow(menu, "Size"), stage, (size) => {
-      menu.hidePopover();
-      void changes.resize(size);
-    });
+    const slots = addRow(menu, "Slots");
+    drawReshard(slots, stage, (entry) => void submit(slots, (refuse) => changes.act(entry, refuse)));
+    const command = addRow(menu, "redis-cli");
+    drawCommand(command, stage, (entry) => void submit(command, (refuse) => changes.act(entry, refuse)));
+    const cluster = addRow(menu, "Size");
+    drawSize(cluster, stage, (size) => void submit(cluster, (refuse) => changes.resize(size, refuse)));
   });
+}
+
+/**
+ * Makes the change of a row with typed values. If it is refused, the menu stays open with the reason in that row.
+ * @param {HTMLElement} row
+ * @param {(refuse: import("./changes.js").Refuse) => Promise<boolean>} change
+ */
+async function submit(row, change) {
+  // A second click during a long run would make the change twice.
+  if (row.ariaBusy) return;
+  row.ariaBusy = "true";
+  const field = /** @type {HTMLElement} */ (row.querySelector("input"));
+  const isMade = await change((error) => reportAtField(field, row, error));
+  row.ariaBusy = null;
+  if (isMade) byId("operate-menu").hidePopover();
 }
 
 /** @param {HTMLElement} menu @param {string} title */

@@ -2,7 +2,7 @@
 // so they are drawn together, the most important first.
 
 import { drawActor, drawRequest, placeActors, resultOf } from "lab/actors.js";
-import { drawBallots } from "lab/ballots.js";
+import { LABELLED, drawBallots } from "lab/ballots.js";
 import { drawKeys, drawPile, keysInWords, narrow } from "lab/data-boxes.js";
 import { add } from "lab/dom.js";
 import { towards } from "lab/layout.js";
@@ -34,6 +34,8 @@ import { calm } from "lab/transport.js";
  * @property {import("./losses.js").Pile[]} piles
  * @property {{ slot: number | null, holders: import("./types.js").Holder[] }} keys
  * @property {(number | null)[]} epochs by place: the config epochs that are shown
+ * @property {boolean} hasCurrentEpochs whether each node shows the highest epoch that it has seen
+ * @property {(packet: import("./types.js").Packet) => number | undefined} epochOf a vote, or a request for one
  * @property {import("./stage.js").Details} details
  */
 
@@ -84,7 +86,7 @@ export class Overlay {
     const { ms, sides, hosts, requests, ballots, piles, keys, epochs, details: { event } } = scene;
     if (scene.rumour) return this.drawNews(layout, scene.rumour, ms);
     // No label may cover a message that stands still.
-    const halted = scene.packets.filter(([, , from, to, kind]) => !scene.shown && !isPing(kind) && layout.points[from] && layout.points[to]).map((it) => positionOf(it, layout, ms, 0));
+    const halted = scene.packets.filter(([, , from, to, kind]) => !scene.shown && !isPing(kind) && layout.points[from] && layout.points[to]).map((it) => ({ ...positionOf(it, layout, ms, 0), epoch: scene.epochOf(it) }));
     const results = requests.map((request) => resultOf(request, request.hops.length - 1, ms));
     const key = JSON.stringify([layout.size, sides, hosts, requests, results, halted, ballots, piles.map((pile) => pile.lines), keys, epochs, event, nodes]);
     if (key === this.drawn) return;
@@ -98,6 +100,7 @@ export class Overlay {
     this.drawNames(room);
     this.actors = placeActors(room, hosts, sides);
     room.taken.push(...halted.map((point) => ({ ...point, width: 14, height: 14 })));
+    this.drawMessageEpochs(room, halted);
     const isOff = (/** @type {number[]} */ places) => places.every((place) => nodes.isOff[place]);
     for (const [, places] of this.zones) drawZone(below, layout, places, isOff(places));
     drawWalls(below, layout, sides, this.actors);
@@ -137,6 +140,17 @@ export class Overlay {
     this.buttons.clear();
     this.actors = [];
     drawHops(this.below, layout, hops);
+  }
+
+  /**
+   * Writes the epoch beside each vote and vote request that stands still.
+   * @param {Room} room
+   * @param {(import("./layout.js").Point & { epoch?: number })[]} messages
+   */
+  drawMessageEpochs(room, messages) {
+    const numbered = messages.filter(({ epoch }) => epoch !== undefined);
+    if (numbered.length > 2 * LABELLED) return;
+    for (const { x, y, epoch } of numbered) room.label(this.labels, { x, y, radius: 7 }, [`epoch ${epoch}`], "carried", 2 * BESIDE + 4);
   }
 
   /** Writes the names that do not fit into their nodes like spokes, inside the ring. @param {Room} room */

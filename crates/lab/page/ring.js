@@ -148,16 +148,19 @@ export class Ring {
     this.drawLinks(rumour ? [] : states, scene.sides);
     const gauges = scene.details.gauges && !rumour;
     const informed = new Set(rumour && hopsAt(rumour, ms).map(([, hearer]) => hearer));
+    const lowestEpoch = Math.min(...states.filter((it) => it.process === "runs").map((it) => it.newest));
     this.nodes.forEach((node, place) => {
       const state = rumour ? { ...states[place], stands: null } : states[place];
       const colour = !rumour ? `s${shardColour(this.shards, place)}` : informed.has(place) ? "informed" : place === rumour.subject ? "subject" : "uninformed";
       const suspicions = scene.details.suspicions && !rumour ? this.suspicionsOf(states, place, ms, timeout) : [];
       const stands = state.process === "runs" ? state.stands : null;
       const left = stands && !stands.asked ? Math.max(0, stands.due - ms) : null;
-      const key = JSON.stringify([colour, gauges, suspicions, state.process, state.master, state.ok, state.slots > 0, state.lag, state.has, state.slots || state.thinks, stands, left === null ? null : Math.round(left / 10)]);
+      const hasEpoch = scene.hasCurrentEpochs && !rumour && state.process === "runs";
+      const epoch = hasEpoch ? { number: state.newest, isAhead: state.newest > lowestEpoch } : null;
+      const key = JSON.stringify([colour, gauges, epoch, suspicions, state.process, state.master, state.ok, state.slots > 0, state.lag, state.has, state.slots || state.thinks, stands, left === null ? null : Math.round(left / 10)]);
       if (this.drawn[place] === key) return;
       this.drawn[place] = key;
-      const figure = { name: this.names[place], state, colour, suspicions, left, gauges };
+      const figure = { name: this.names[place], state, colour, suspicions, left, gauges, epoch };
       this.notes[place] = drawFigure(node, { at: points[place], radius }, figure);
     });
     const choices = { pile: this.choices.pile, zone: this.choices.zone };

@@ -1,7 +1,7 @@
 // One run on the screen: its ring, its table of beliefs and its lanes, all at the same moment. Two can stand side by side.
 
 import { applicationRequestsAt } from "lab/application-requests.js";
-import { ballotsAt } from "lab/ballots.js";
+import { ballotsAt, electionEpochOf } from "lab/ballots.js";
 import { keysInWords, listKeys } from "lab/data-boxes.js";
 import { byId } from "lab/dom.js";
 import { electionAt } from "lab/election.js";
@@ -38,7 +38,8 @@ import { Traffic } from "lab/traffic.js";
 /**
  * What a stage shows only for a lesson, or leaves out for it.
  * @typedef {object} Details
- * @property {boolean} epochs
+ * @property {boolean} epochs the config epochs of the masters
+ * @property {boolean | null} currentEpochs those of all nodes; `null` to show them during elections
  * @property {boolean} suspicions
  * @property {boolean} votes
  * @property {boolean} clients
@@ -48,7 +49,7 @@ import { Traffic } from "lab/traffic.js";
  */
 
 /** @type {Details} */
-export const USUAL = { epochs: false, suspicions: true, votes: true, clients: true, gauges: true, since: null, event: null };
+export const USUAL = { epochs: false, currentEpochs: null, suspicions: true, votes: true, clients: true, gauges: true, since: null, event: null };
 
 export class Stage {
   /**
@@ -152,8 +153,11 @@ export class Stage {
     const epochs = states.map(({ process, slots, epoch }) => (this.details.epochs && process === "runs" && slots ? epoch : null));
     const terminals = requests.filter((it) => it.sender === "terminal").map(({ who }) => ({ name: who, kind: "redis-cli" }));
     const hosts = [...clients.map((name) => ({ name, kind: run.applications?.names.includes(name) ? "program" : "client" })), ...terminals];
-    const ballots = this.details.votes ? ballotsAt(electionAt(run, ms), ms) : [];
-    const scene = { ms, health: healthOf(run, states, ms), sides: sidesAt(run, this.history, ms), hosts, requests, packets, dropped: droppedAt(run, ms), shown, rumour, ballots, piles: pilesAt(run, ms), keys: { slot, holders }, epochs, details: this.details };
+    const election = electionAt(run, ms);
+    const ballots = this.details.votes ? ballotsAt(election, this.history, ms) : [];
+    const hasCurrentEpochs = this.details.currentEpochs ?? Boolean(election);
+    const epochOf = (/** @type {import("./types.js").Packet} */ packet) => electionEpochOf(packet, this.history);
+    const scene = { ms, health: healthOf(run, states, ms), sides: sidesAt(run, this.history, ms), hosts, requests, packets, dropped: droppedAt(run, ms), shown, rumour, ballots, piles: pilesAt(run, ms), keys: { slot, holders }, epochs, hasCurrentEpochs, epochOf, details: this.details };
     this.ring.draw(states, scene, run.timeout);
     if (this.side) return;
     drawRequestLines(byId("requests"), run, requests, ms);

@@ -55,7 +55,7 @@ export class Views {
     /** The part of the view that changes with time. The controls above it stay, and keep the focus. @type {HTMLElement | null} */
     this.body = null;
     this.chosen = VIEWS[0];
-    /** Whether the reader has chosen a view. Until then the beliefs are shown only while they differ. */
+    /** Whether the reader has chosen a view. Until then, the requests of an application get the room of the beliefs. */
     this.isPinned = false;
     /** The reader's view, while a lesson shows another one. @type {View | null} */
     this.own = null;
@@ -127,8 +127,9 @@ export class Views {
     const { run, states, ms } = stage;
     const { chosen, rumour, actions: { seek, ask, open } } = this;
     this.ms = ms;
-    const hasDoubts = states.some((state) => state.process !== "runs" || /[PFm]/.test(state.thinks) || Object.keys(state.waits ?? {}).length);
-    byId("beliefs-panel").classList.toggle("calm-beliefs", chosen === VIEWS[0] && !this.isPinned && !this.own && (!hasDoubts || Boolean(run.applications)));
+    const isFolded = chosen === VIEWS[0] && !this.isPinned && !this.own && Boolean(run.applications);
+    byId("beliefs-panel").classList.toggle("folded", isFolded);
+    byId("views").firstElementChild?.setAttribute("aria-pressed", String(chosen === VIEWS[0] && !isFolded));
     if (chosen === VIEWS[0]) return;
     const body = (this.body ??= this.drawHead(run));
     if (chosen === NEWS) {

@@ -5,6 +5,7 @@
 //! |---|---|
 //! | [`experiment`] | a lesson in which the reader does something |
 //! | [`question`] | questions in ordinary words, and their answers |
+//! | [`focus`] | the events that a step discusses |
 //! | [`glossary`] | what the words mean |
 //! | `topics` | answers to general questions, such as those in the titles of the lessons |
 
@@ -17,6 +18,7 @@ use serde_json::{Value, json};
 use crate::frames::millis;
 
 pub mod experiment;
+pub mod focus;
 pub mod glossary;
 pub mod question;
 mod topics;
@@ -74,7 +76,9 @@ fn is_told(record: &Record, run: &Summary) -> bool {
 /// Runs a lesson, and notes who told whom.
 fn with_tellers(scenario: &Scenario, seed: u64) -> (Lesson, Tellers) {
     let mut tellers = Tellers::default();
-    (lesson_observed(scenario, seed, &mut tellers), tellers)
+    let mut lesson = lesson_observed(scenario, seed, &mut tellers);
+    focus::name_lost_replies(scenario, &mut lesson.run);
+    (lesson, tellers)
 }
 
 /// The steps of a lesson, each with the moment at which it stops the run.

@@ -1,7 +1,7 @@
 //! What the page may ask: one JSON object, with `ask` and what that needs.
 
 use rcsim_observe::Aspect;
-use rcsim_scenario::Scenario;
+use rcsim_scenario::{Colour, Diagnostics, Scenario, Severity};
 use serde_json::Value;
 
 use crate::exercise::Answer;
@@ -141,23 +141,37 @@ fn answer_of(request: &Value) -> Result<Box<Answer>, String> {
 
 /// The scenario with its seed, which is a text: JavaScript has no whole numbers of 64 bits.
 fn run_of(request: &Value) -> Result<RunInput, String> {
-    let text = match &request["scenario"] {
-        Value::String(text) => text.clone(),
+    let scenario = match &request["scenario"] {
+        Value::String(text) => scenario(text)?,
         Value::Null => return Err("the request needs a \"scenario\"".to_owned()),
-        other => other.to_string(),
+        built => read_scenario(&built.to_string(), first_error)?,
     };
     let seed = request["seed"].as_str().map(str::parse);
     let seed = seed.unwrap_or(Ok(1)).map_err(|_| "the seed is a number of 64 bits, such as 7".to_owned())?;
-    Ok(RunInput { scenario: scenario(&text)?, seed })
+    Ok(RunInput { scenario, seed })
 }
 
 /// Reads a scenario that fits into the lab.
 pub(crate) fn scenario(text: &str) -> Result<Scenario, String> {
+    read_scenario(text, |wrong| wrong.render(Colour::Plain))
+}
+
+/// The first error as a sentence. The reader never sees the JSON that the page builds, so quoting it would not help.
+fn first_error(wrong: &Diagnostics) -> String {
+    let Some(error) = wrong.iter().find(|it| it.severity == Severity::Error) else {
+        return wrong.render(Colour::Plain);
+    };
+    let label = error.label.as_ref().map(|label| format!(": {label}")).unwrap_or_default();
+    let help = error.help.as_ref().map(|help| format!("; {help}")).unwrap_or_default();
+    format!("{}{label}{help}", error.message)
+}
+
+fn read_scenario(text: &str, describe: fn(&Diagnostics) -> String) -> Result<Scenario, String> {
     if text.len() > SCENARIO_BYTES {
         return Err(format!("the scenario has {} bytes: allowed are {SCENARIO_BYTES}", text.len()));
     }
     let read = rcsim_scenario::parse(text, "the scenario", &rcsim_runner::vocabulary());
-    let scenario = read.map_err(|wrong| wrong.render(rcsim_scenario::Colour::Plain))?;
+    let scenario = read.map_err(|wrong| describe(&wrong))?;
     check_fit(&scenario)?;
     Ok(scenario)
 }

@@ -42,8 +42,13 @@ impl LessonSection<'_> {
 
     /// The events, as lines without line feed.
     pub fn events(&self, paint: &dyn Paint) -> Vec<String> {
-        let records: Vec<Record> =
-            self.records.iter().filter(|record| !self.is_told_otherwise(record)).cloned().collect();
+        self.chosen_events(paint, &|_| true)
+    }
+
+    /// Like [`Self::events`], but only for the chosen records. Findings and news of a newcomer are always shown.
+    pub fn chosen_events(&self, paint: &dyn Paint, is_chosen: &dyn Fn(&Record) -> bool) -> Vec<String> {
+        let is_shown = |record: &&Record| is_chosen(record) && !self.is_told_otherwise(record);
+        let records: Vec<Record> = self.records.iter().filter(is_shown).cloned().collect();
         let mut told = narrate(&records, &self.run.names, &self.run.faults, Interest::Story);
         told.extend(self.findings().map(|finding| finding_line(self.run, finding)));
         told.shared_sort_by_key(|line| line.at_ns);

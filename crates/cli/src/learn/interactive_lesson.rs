@@ -9,7 +9,7 @@ use rcsim_lab::lesson::experiment::Position;
 use rcsim_lab::lesson::question::{self, ReaderQuestion};
 use rcsim_lab::lesson::{glossary, without_words};
 use rcsim_observe::{Aspect, Process};
-use rcsim_report::{Paint, Style, aspect_within, wrap};
+use rcsim_report::{Interest, Paint, Style, aspect_within, wrap};
 use rcsim_runner::{LessonStop, NoStop};
 use rcsim_scenario::{Span, typed_entry};
 
@@ -60,8 +60,13 @@ impl<'r> InteractiveLesson<'r> {
     ) -> Result<InteractiveLesson<'r>, CommandError> {
         let (scenario, seed) = source::scenario(source, common, terminal)?;
         if scenario.lesson.is_empty() {
+            let name = &source.name;
+            if scenario.exercise().is_some() {
+                let message = format!("{name} is an exercise, not a lesson; open it with `rcsim lab {name}`");
+                return Err(CommandError::Message(message));
+            }
             let help = "`rcsim learn` lists the lessons, and `rcsim run` runs this scenario";
-            return Err(CommandError::Message(format!("{} has no lesson steps; {help}", source.name)));
+            return Err(CommandError::Message(format!("{name} has no lesson steps; {help}")));
         }
         let original = source::scenario(source, &ScenarioArguments::default(), &Terminal::silent());
         let is_changed = original.is_ok_and(|original| original != (scenario.clone(), seed));
@@ -214,7 +219,11 @@ impl<'r> InteractiveLesson<'r> {
     fn page(&self, step: usize) -> LessonPage<'_> {
         let count = self.now.numbers.iter().flatten().max().copied().unwrap_or_default();
         let count = self.before.first().map_or(count, |lesson| lesson.numbers.len());
+        // Where no text fits the run, the events have to tell the story.
+        let has_no_text = self.is_changed || self.now.numbers[step].is_none();
+        let is_verbose = self.terminal.level.is_some_and(|level| level > Interest::Story);
         LessonPage {
+            has_all_events: has_no_text || is_verbose,
             lesson: &self.now.lesson,
             tellers: &self.now.tellers,
             index: step,

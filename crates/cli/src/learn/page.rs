@@ -1,5 +1,6 @@
 //! Formats a step of a lesson, for a terminal or as Markdown.
 
+use rcsim_lab::lesson::focus::is_discussed;
 use rcsim_lab::lesson::why_missed;
 use rcsim_report::{LessonSection, Paint, Plain, Style, Tellers, aspect, aspect_within, wrap};
 use rcsim_runner::{Lesson, LessonStop, NoStop};
@@ -18,6 +19,8 @@ pub(super) struct LessonPage<'p> {
     /// Its number, and how many the lesson has; `None` for a stop after an action of the reader.
     pub(super) number: Option<(usize, usize)>,
     pub(super) step: &'p LessonStep,
+    /// Whether the page shows all events, instead of those that its step discusses.
+    pub(super) has_all_events: bool,
 }
 
 impl LessonPage<'_> {
@@ -43,6 +46,11 @@ impl LessonPage<'_> {
         }
     }
 
+    fn events(&self, section: &LessonSection<'_>, paint: &dyn Paint) -> Vec<String> {
+        let run = &self.lesson.run;
+        section.chosen_events(paint, &|record| self.has_all_events || is_discussed(self.step, record, run))
+    }
+
     fn says(&self) -> String {
         match self.stop() {
             Ok(_) => self.step.says.clone(),
@@ -61,7 +69,7 @@ impl LessonPage<'_> {
             return parts;
         };
         let section = self.section(stop, screen.width);
-        parts.extend([section.events(&Ansi), section.programs(&Ansi)]);
+        parts.extend([self.events(&section, &Ansi), section.programs(&Ansi)]);
         parts.extend(wrapped(&self.says(), screen));
         let names = &self.lesson.run.names;
         parts.extend(self.step.shows.map(|side| aspect_within(side, &stop.state, names, screen.width)));
@@ -78,7 +86,9 @@ impl LessonPage<'_> {
         let mut parts = vec![format!("### {}", self.title())];
         let stop = self.stop().ok();
         let section = stop.map(|stop| self.section(stop, usize::MAX));
-        parts.extend(section.iter().flat_map(|it| [block(&it.events(&Plain)), block(&it.programs(&Plain))]));
+        parts.extend(
+            section.iter().flat_map(|it| [block(&self.events(it, &Plain)), block(&it.programs(&Plain))]),
+        );
         parts.push(self.says().replace('\n', "\n\n"));
         if let Some(stop) = stop {
             let table = self.step.shows.map(|side| aspect(side, &stop.state, &self.lesson.run.names));

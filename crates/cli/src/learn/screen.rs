@@ -30,7 +30,7 @@ impl Screen {
     pub(super) fn of(terminal: &Terminal) -> Screen {
         match terminal.size() {
             Some((width, rows)) => Screen::sized(width, rows),
-            None => Screen { width: usize::MAX, text_width: PLAIN_WIDTH, rows: None },
+            None => Screen { width: terminal.report_width(), text_width: PLAIN_WIDTH, rows: None },
         }
     }
 

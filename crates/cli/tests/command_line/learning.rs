@@ -140,6 +140,31 @@ fn with_every_seed_five_nodes_hear_of_the_new_one_from_a_node_that_knows_it() {
 }
 
 #[test]
+fn exercises_are_listed_and_lead_to_the_lab() {
+    let command = "rcsim lab exercises/4-lose-fewer-writes";
+    let ended = rcsim(&["learn", "exercises/4-lose-fewer-writes"]);
+    assert_eq!((ended.code, ended.stderr.contains(command)), (2, true), "{}", ended.stderr);
+    let contents = rcsim(&["learn"]).stdout;
+    assert!(contents.contains(command), "{contents}");
+    assert_eq!(contents.matches("rcsim lab exercises/").count(), 6, "{contents}");
+}
+
+#[test]
+fn a_step_shows_only_the_events_that_it_discusses() {
+    let lesson = rcsim_reading("", &["learn", "15"]).stdout;
+    let events = lesson.lines().filter(|line| line.starts_with(" T+") && !line.contains(" $ "));
+    assert!(events.count() <= 15, "{lesson}");
+    assert!(lesson.lines().all(|line| line.chars().count() <= 100), "{lesson}");
+    assert_eq!(lesson.matches("the reply of n1 to shop is lost").count(), 2, "{lesson}");
+    assert_eq!(lesson.matches("becomes master").count(), 3, "{lesson}");
+    for unwanted in ["PFAIL", "degraded", "fault ends", "earlier lines", "printf"] {
+        assert!(!lesson.contains(unwanted), "{unwanted}: {lesson}");
+    }
+    let all = rcsim_reading("", &["learn", "15", "-v"]).stdout;
+    assert!(all.contains("(PFAIL)"), "{all}");
+}
+
+#[test]
 fn what_is_no_lesson_is_refused_with_what_is_one() {
     let ended = rcsim(&["learn", "99"]);
     assert_eq!((ended.code, ended.stderr.contains("the lessons are 1 to 15")), (2, true), "{}", ended.stderr);

@@ -51,7 +51,13 @@ const CLAIMS = [
     { "n1 lists it under a random ID": (s) => s.who("node-added") === "n1" && !s.who("node-added", { subject: "e1" }) },
     { "other five nodes have never heard": (s) => s.think("e1", "-") === 5, "✓any node that has heard": (s) => s.run.nodes.filter((it) => s.at(20_000).toldBy(it).length).length > 1 },
     { "n1 has told n4 about e1, and now n4 tells n6": (s) => `${s.toldBy("n1")} ${s.toldBy("n4")}` === "n4 n6" },
-    { "in less than two seconds": (s) => s.at(12_000).think("e1", "o") === 6, "n4 told three of the five": (s) => s.toldBy("n4").length === 3 },
+    {
+      "in less than two seconds": (s) => s.at(12_000).think("e1", "o") === 6,
+      "n4 told three of the five": (s) => s.toldBy("n4").length === 3,
+      "each node sends about 10 kB per second": () => sendsAbout(10),
+      "With 100 nodes, each sends about 150 kB": () => sendsAbout(150, "--set", "cluster.masters=50"),
+      "only about 33 kB per second": () => sendsAbout(33, "--set", "cluster.masters=50", "--set", "cluster-node-timeout=15s"),
+    },
   ],
   [
     { "each node has its own view": (s) => new Set(s.running.map((it) => it.thinks)).size === 6 },
@@ -67,10 +73,14 @@ const CLAIMS = [
     { "Every node accepts the FAIL": (s) => s.think("n1", "F") === 9 && s.isDown(), "more than five seconds": (s) => s.since("fail") < 10 && s.since("crashed") > 5010 },
   ],
   [
-    { "Either of its replicas, n4 or n7": (s) => s.think("n1", "F") && s.masterOf("n4") + s.masterOf("n7") === "n1n1" },
+    { "Either of its replicas, n4 or n7": (s) => s.think("n1", "F") && s.masterOf("n4") + s.masterOf("n7") === "n1n1", "which is 9 so far": (s) => s.running.every((it) => it.newest === 9) },
     { "these two have the same data": (s) => s.events("election-scheduled", { offset: s.events("election-scheduled")[0].offset }).length === 2, "✓so that the replica with the newest data": (s) => s.events("election-scheduled", { rank: 0 }).filter((it) => it.delay_ms < 1000).length === 2 },
-    { "n7 has finished waiting first, and its vote requests are on their way": (s) => s.who("election-started") === "n7" && s.flying("auth-req") === 7 },
-    { "Two of the three masters have voted for n7": (s) => s.who("vote-received") === "n7 n7", "other nodes have not heard": (s) => s.who("slots-moved") === "n7" },
+    {
+      "n7 has finished waiting first. It raises its epoch to 10": (s) => s.who("election-started", { epoch: 10 }) === "n7",
+      "Every node gets the request": (s) => s.flying("auth-req") === 7,
+      "✓no, there are not enough votes": (s) => s.node("n7").majority === 2 && s.states.filter((it) => it.slots).length <= 3,
+    },
+    { "two of the three masters, has voted for n7 in epoch 10": (s) => s.who("vote-received") === "n7 n7" && s.node("n7").epoch === 10, "other nodes have not heard": (s) => s.who("slots-moved") === "n7" },
     { "Every node knows the new master": (s) => s.owners(0) === "n7" && s.isUp() && s.masterOf("n4") === "n7", "more than eight seconds": (s) => s.since("crashed") > 8000, "✓a shorter node timeout": (s) => s.since("fail") < 1000 },
   ],
   [
@@ -150,8 +160,8 @@ const CLAIMS = [
     { "the counter is at 2": (s) => /2\s*$/.test(s.printed) },
     { "INCR returns 1": (s) => /1\s*$/.test(s.printed), "cut off n1": (s) => s.run.partitions.some(({ t, sides }) => t < s.t && sides.some((it) => String(it) === "n1,shop")) },
     { "n4 has replaced n1, and the counter is back at 0": (s) => s.owners(0) === "n4" && /0/.test(s.printed), "✓store the order's ID": (s) => /1\s*$/.test(s.at(49_000).printed) },
-    { "WAIT returns 0": (s) => /1\s+0/.test(s.printed) },
-    { "first retry loses its reply": (s) => /closed the connection/.test(s.at(38_000).printed), "already there, and WAIT returns 1": (s) => /0\s+1/.test(s.printed) },
+    { "WAIT returns 0": (s) => /\) 1\n.*\) 0/s.test(s.printed) },
+    { "first retry loses its reply": (s) => /closed the connection/.test(s.at(38_000).printed), "already there, and WAIT returns 1": (s) => /\) 0\n.*\) 1/s.test(s.printed) },
     { "a crash of the master, HLEN counts exactly one": (s) => s.who("crashed") === s.at(40_000).owners(0) && /1\s*$/.test(s.printed) },
   ],
 ];
@@ -159,6 +169,16 @@ const CLAIMS = [
 /** @param {string[]} words */
 function traceOf(...words) {
   return rcsim(["run", ...words, "--trace", "trace.ndjson"]).trace;
+}
+
+/**
+ * Whether each node of the lesson on gossip sends this much, give or take a twentieth.
+ * @param {number} kilobytes in each second
+ * @param {string[]} changes
+ */
+function sendsAbout(kilobytes, ...changes) {
+  const { stdout } = rcsim(["run", "course/02-gossip-spreads-the-news", ...changes]);
+  return Math.abs(Number(/each node sent ([\d.]+)kB/.exec(stdout)?.[1]) / kilobytes - 1) < 0.05;
 }
 
 test("each step and each right answer of the course is true of its run", { skip: Boolean(ONE_FILE) }, async () => {

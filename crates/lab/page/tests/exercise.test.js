@@ -160,7 +160,9 @@ test("a lecturer's lesson and exercise play from a file and from a link, and the
   };
   const { page: first, errors } = await openPage(lab.browser, lab.url, { reducedMotion: "reduce" });
   await first.locator("#file").setInputFiles({ name: "own.json", mimeType: "application/json", buffer: Buffer.from(JSON.stringify(scenario)) });
-  for (const page of [first, await follow(first, (link) => link.lesson)]) {
+  await first.locator(".introduction", { hasText: text }).waitFor();
+  await first.getByRole("button", { name: "Start", exact: true }).click();
+  for (const page of [first, await follow(first, (link) => link.lesson && !link.introduction)]) {
     await page.locator(".point", { hasText: text }).waitFor();
     await page.getByRole("button", { name: "Show the answer" }).click();
     assert.equal(await page.locator("img").count(), 0);

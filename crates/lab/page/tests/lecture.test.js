@@ -35,6 +35,8 @@ test("a remote leads through a lesson, to its questions and their answers, and b
   await page.locator("#lessons").click();
   await page.getByRole("button", { name: "A replica takes over" }).click();
   const panel = page.locator("#lesson-panel");
+  await panel.locator(".introduction").first().waitFor();
+  await page.keyboard.press("PageDown");
   await panel.getByText("1 of 5").waitFor();
   await page.keyboard.press("PageDown");
   await panel.getByText("2 of 5").waitFor();

@@ -12,8 +12,9 @@ test("a lesson asks, goes on, waits while the reader changes the run, and ends",
   const panel = page.locator("#lesson-panel");
   await page.locator("#lessons").click();
   await page.getByRole("button", { name: "A replica takes over" }).click();
+  await page.getByRole("button", { name: "Start", exact: true }).click();
   await panel.getByText("1 of 5").waitFor();
-  assert.match((await panel.textContent()) ?? "", /n1 has crashed, and is marked as FAIL.*a replica of n1/s);
+  assert.match((await panel.textContent()) ?? "", /n1 has crashed, and is marked as FAIL.*current epoch/s);
   assert.deepEqual(await page.locator("main button:visible, #now button:visible").allTextContents(), ["‹", "×", "Continue"]);
   // The page shows the last event of a moment: the node that marks n1 sees the cluster down at once.
   assert.match((await page.locator("#says").textContent()) ?? "", /reports the cluster as down.*marked FAIL/);
@@ -21,6 +22,7 @@ test("a lesson asks, goes on, waits while the reader changes the run, and ends",
   await panel.getByText("2 of 5").waitFor();
   await panel.getByRole("button", { name: "it has to copy the missing data first" }).click();
   await panel.getByText("because its master is dead.").waitFor();
+  assert.equal(await panel.locator(".way").textContent(), "Show the answer", "a wrong answer leaves the question open");
   await panel.getByRole("button", { name: "so that the replica with the newest data" }).click();
   await panel.getByText("The other replicas get their turn").waitFor();
   assert.deepEqual(await accessibility(page), []);
@@ -32,6 +34,7 @@ test("a lesson asks, goes on, waits while the reader changes the run, and ends",
   await panel.getByText("The other replicas get their turn").waitFor();
 
   for (const step of [3, 4, 5]) {
+    if (step === 4) await panel.getByRole("button", { name: "Show the answer" }).click();
     await panel.getByRole("button", { name: "Continue" }).click();
     await panel.getByText(`${step} of 5`).waitFor();
   }
@@ -53,7 +56,8 @@ test("time runs to the next stop of a lesson, though the first frame may be olde
   });
   await page.locator("#lessons").click();
   await page.getByRole("button", { name: "PFAIL is an opinion" }).click();
-  await page.getByText("The next stop is at").waitFor();
+  await page.getByRole("button", { name: "Start", exact: true }).click();
+  await page.getByText("The lesson continues in a moment").waitFor();
   await page.locator("#lesson-panel").getByRole("button", { name: /Continue|Show the answer/ }).waitFor();
   assert.equal(await page.locator("#play").textContent(), "Play");
   assert.ok((await page.evaluate(() => document.documentElement.scrollWidth)) <= 360);
@@ -88,6 +92,7 @@ test("the fullest steps fit a laptop and a phone, and a lecture enlarges the lab
     await page.locator("#lessons").click();
     await page.getByRole("button", { name: title }).click();
     await page.locator("#lesson-panel h2").getByText(title).waitFor();
+    await page.getByRole("button", { name: "Start", exact: true }).click();
     for (const viewport of [{ width: 390, height: 844 }, { width: 1366, height: 768 }]) {
       await page.setViewportSize(viewport);
       await shown();
@@ -99,4 +104,69 @@ test("the fullest steps fit a laptop and a phone, and a lecture enlarges the lab
   assert.ok((await shown()) > 1.15 * usual);
   assert.deepEqual([...(await overlaps(page)), ...errors], []);
   await page.close();
+});
+
+const LAPTOP = { viewport: { width: 1366, height: 768 }, reducedMotion: /** @type {const} */ ("reduce") };
+
+/** @param {string} name of a lesson's file @param {number} lesson its step @param {number} ms */
+async function openStep(name, lesson, ms) {
+  const seed = name.startsWith("14") ? "3" : "1";
+  const opened = await openPage(lab.browser, linkTo(lab.url, { from: `course/${name}`, seed, lesson, ms }), LAPTOP);
+  await opened.page.locator("#lesson-panel .point").waitFor();
+  return opened;
+}
+
+test("the lesson on gossip opens with its subject, names the bandwidth, and leads to the next lesson", async () => {
+  const { page, errors } = await openPage(lab.browser, lab.url, LAPTOP);
+  const panel = page.locator("#lesson-panel");
+  await page.locator("#lessons").click();
+  await page.getByRole("button", { name: "Gossip spreads the news" }).click();
+  await panel.getByText("gossip: what the sender knows").waitFor();
+  assert.doesNotMatch(await panel.innerText(), /next stop|of 5/);
+  for (let press = 0; press < 6; press++) await page.keyboard.press(".");
+  assert.match(await panel.innerText(), /5 of 5.*kB per second/s);
+  await panel.getByRole("button", { name: "Next: 3. PFAIL is an opinion" }).click();
+  await panel.locator("h2", { hasText: "PFAIL is an opinion" }).waitFor();
+  assert.deepEqual(errors, []);
+  await page.close();
+});
+
+test("each step of the lesson on elections shows the epoch in its text and on the stage", async () => {
+  const { page, errors } = await openPage(lab.browser, lab.url, LAPTOP);
+  const panel = page.locator("#lesson-panel");
+  await page.locator("#lessons").click();
+  await page.getByRole("button", { name: "A replica takes over" }).click();
+  await panel.getByRole("button", { name: "Start" }).waitFor();
+  const seen = [];
+  for (const step of [1, 2, 3, 4, 5]) {
+    while (!(await panel.getByText(`${step} of 5`).isVisible())) await page.keyboard.press(".");
+    await page.locator("#ring:not([aria-busy])").waitFor();
+    assert.match(await panel.innerText(), /epoch/, `step ${step}`);
+    assert.deepEqual(await overlaps(page), [], `step ${step}`);
+    seen.push(await page.locator("[data-node=n2] .epoch, [data-node=n7] .epoch, #ring .carried").allTextContents());
+    if (step === 4) assert.match((await page.locator("#ring").textContent()) ?? "", /n2 voted for n7 in epoch 10/);
+    if (step === 4) assert.match(await panel.innerText(), /Why do only masters vote/);
+  }
+  // At the third step, n7 and its requests to the two masters are ahead of n2.
+  assert.deepEqual(seen.map((tags) => tags.join().replaceAll("epoch ", "")), ["9,9", "9,9", "9,10,10,10", "10,10", "10,10"]);
+  assert.deepEqual(errors, []);
+  await page.close();
+});
+
+test("a vote in flight has its epoch, and a refusal has its reason", async () => {
+  const { page, errors } = await openStep("14-a-split-vote", 2, 8671);
+  await page.locator("#ring:not([aria-busy])", { hasText: "then refused n4: the voter has already voted in epoch 10" }).waitFor();
+  assert.deepEqual(await page.locator("#ring .carried").allTextContents(), ["epoch 10", "epoch 10"]);
+  assert.deepEqual([...(await overlaps(page)), ...errors], []);
+  await page.close();
+});
+
+test("WAIT is introduced before its question, and too few replicas are a warning", async () => {
+  const asked = await openStep("15-count-a-sale-once", 4, 19_000);
+  assert.match(await asked.page.locator(".point").innerText(), /WAIT .* how many replicas/);
+  const { page, errors } = await openStep("15-count-a-sale-once", 5, 27_800);
+  await page.locator("#ring .note.refused", { hasText: "WAIT: 0" }).waitFor();
+  assert.match(await page.locator("#typed").innerText(), /> HSET .*> WAIT 1 500/s);
+  assert.deepEqual([...asked.errors, ...errors], []);
+  await Promise.all([asked.page.close(), page.close()]);
 });

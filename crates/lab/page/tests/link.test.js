@@ -29,6 +29,11 @@ test("a link keeps the lesson and its step, and what was done in it", async () =
   const { page, errors } = await openPage(lab.browser, lab.url, { reducedMotion: "reduce" });
   await page.locator("#lessons").click();
   await page.getByRole("button", { name: "A replica takes over" }).click();
+  await page.locator(".introduction").first().waitFor();
+  const early = await openPage(lab.browser, await linkOf(page), { reducedMotion: "reduce" });
+  await early.page.getByRole("button", { name: "Start", exact: true }).waitFor();
+  await early.page.close();
+  await page.getByRole("button", { name: "Start", exact: true }).click();
   await page.locator("#lesson-panel").getByText("1 of 5").waitFor();
   await page.keyboard.press(".");
   await page.locator("#lesson-panel").getByText("2 of 5").waitFor();

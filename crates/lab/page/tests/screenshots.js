@@ -33,11 +33,13 @@ async function open(menu, index) {
 
 for (let lesson = 0; lesson < (await page.locator("#course button").count()); lesson++) {
   await open("lessons", lesson);
-  for (let step = 1; await page.locator("#lesson-panel").isVisible(); step++) {
+  // Step 0 is the introduction.
+  for (let step = 0; await page.locator("#lesson-panel").isVisible(); step++) {
     await shoot(`lesson-${lesson + 1}-${step}`);
     const onward = page.locator("#lesson-panel .way .strong");
     if ((await onward.textContent()) === "Show the answer") await onward.click();
-    await onward.click();
+    const end = page.getByRole("button", { name: "End", exact: true });
+    await ((await end.isVisible()) ? end : onward).click();
   }
 }
 // The last entry of the menu opens the box for CLUSTER NODES.

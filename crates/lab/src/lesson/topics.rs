@@ -41,6 +41,17 @@ const TOPICS: &[(&[Synonyms], &str)] = &[
          to a replica (lesson 13).",
     ),
     (
+        &[&["why"], &["only", "not"], &["master", "masters", "replica", "replicas"], VOTE],
+        "Two majorities are sure to share a voter only if all nodes count the same voters. The nodes already agree on \
+         the masters that own slots, while replicas come and go without any agreement (lesson 5).",
+    ),
+    (
+        &[&["bandwidth", "traffic", "bytes"], &["gossip", "bus", "ping", "pings"]],
+        "A ping has more than 2 kB, and each node wants news of every other node within half the node timeout. So the \
+         traffic grows with the cluster, and shrinks with a longer node timeout. The report of rcsim run gives the \
+         bytes for each node and second (lesson 2).",
+    ),
+    (
         &[&["minority"]],
         "If both sides of a partition accepted writes, one key could get two different values. So a node that has not \
          reached a majority of the masters for the node timeout refuses commands on keys (lesson 6).",

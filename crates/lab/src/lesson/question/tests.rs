@@ -127,6 +127,21 @@ const TITLES: [(&str, &[&str]); 15] = [
 ];
 
 #[test]
+fn the_course_says_why_only_masters_vote_and_what_gossip_costs() {
+    for (question, answer) in [
+        ("why do only masters vote?", "share a voter"),
+        ("why don't replicas vote", "share a voter"),
+        ("how much bandwidth does gossip need?", "for each node and second"),
+    ] {
+        let understood = ReaderQuestion::of(question, &Names::default());
+        assert!(
+            matches!(understood, Some(ReaderQuestion::Word(text)) if text.contains(answer)),
+            "{question}"
+        );
+    }
+}
+
+#[test]
 fn each_lesson_understands_the_questions_that_its_title_suggests() {
     let course = crate::library::ALL.iter().filter(|it| crate::lesson::number_of(it.name).is_some());
     assert_eq!(course.clone().count(), TITLES.len(), "every lesson has its questions");
