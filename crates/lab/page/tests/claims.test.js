@@ -76,7 +76,7 @@ const CLAIMS = [
     { "Either of its replicas, n4 or n7": (s) => s.think("n1", "F") && s.masterOf("n4") + s.masterOf("n7") === "n1n1", "which is 9 so far": (s) => s.running.every((it) => it.newest === 9) },
     { "these two have the same data": (s) => s.events("election-scheduled", { offset: s.events("election-scheduled")[0].offset }).length === 2, "✓so that the replica with the newest data": (s) => s.events("election-scheduled", { rank: 0 }).filter((it) => it.delay_ms < 1000).length === 2 },
     {
-      "n7 has finished waiting first. It raises its epoch to 10": (s) => s.who("election-started", { epoch: 10 }) === "n7",
+      "n7 has finished waiting first, so it raises its epoch to 10": (s) => s.who("election-started", { epoch: 10 }) === "n7",
       "Every node gets the request": (s) => s.flying("auth-req") === 7,
       "✓no, there are not enough votes": (s) => s.node("n7").majority === 2 && s.states.filter((it) => it.slots).length <= 3,
     },
