@@ -93,7 +93,7 @@ export function drawFigure(group, where, figure) {
   if (epoch && scale >= 0.7) drawEpoch(group, place, epoch);
   const is = { runs: state.master ? "a master" : "a replica", paused: "paused", down: "dead", off: "without power" }[state.process];
   const alarm = runs && !state.ok ? ", sees the cluster down" : "";
-  group.setAttribute("aria-label", `${name}, ${is}${alarm}${says.text ? `, ${says.text}` : ""}${epoch ? `, epoch ${epoch.number}` : ""}`);
+  group.setAttribute("aria-label", `${name}, ${epoch ? `epoch ${epoch.number}, ` : ""}${is}${alarm}${says.text ? `, ${says.text}` : ""}`);
   return says;
 }
 
@@ -106,6 +106,8 @@ export function drawFigure(group, where, figure) {
 function drawEpoch(group, { at, radius }, { number, isAhead }) {
   const text = `epoch ${number}`;
   const width = 5.8 * text.length + 6;
+  // A screen reader joins the name and the epoch without this space.
+  group.append(" ");
   const tag = add(group, "g", { class: `epoch${isAhead ? " newer" : ""}` });
   add(tag, "rect", { x: at.x - width / 2, y: at.y + radius - 9, width, height: 13, rx: 6.5 });
   add(tag, "text", { x: at.x, y: at.y + radius + 0.5 }, text);

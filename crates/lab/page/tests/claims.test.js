@@ -98,7 +98,7 @@ const CLAIMS = [
     { "your write is lost": (s) => /^\D*0$/.test(s.printed) },
   ],
   [
-    { "Each master has a different one": (s) => new Set(s.states.slice(0, 3).map((it) => it.epoch)).size === 3 },
+    { "Each master has a different one": (s) => new Set(s.states.slice(0, 3).map((it) => it.epoch)).size === 3, "seen, here 6": (s) => s.running.every((it) => it.newest === 6) },
     { "config epoch 7, higher than the 1 of n1": (s) => s.node("n4").epoch === 7 && s.node("n1").epoch === 1 },
     { "still believes that it is a master": (s) => s.owners(5460) === "n1 n4", "✓n4, because": (s) => s.at(45_000).owners(0) === "n4" && !s.at(45_000).who("slots-moved", { to: "n1" }) },
     { "ignore the claim": (s) => s.who("stale-claim", { sender: "n1" }) && !s.who("slots-moved", { to: "n1" }), "from n4 itself": (s) => !s.at(45_000).who("stale-claim", { answered: true }) && s.at(45_000).who("slots-moved", { node: "n1", cause: "claim" }) },
