@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-use crate::binary::{rcsim, rcsim_reading};
+use crate::binary::{command, rcsim, rcsim_reading};
 
 /// The page with the course for readers without rcsim.
 const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/course.md");
@@ -151,7 +151,8 @@ fn exercises_are_listed_and_lead_to_the_lab() {
 
 #[test]
 fn a_step_shows_only_the_events_that_it_discusses() {
-    let lesson = rcsim_reading("", &["learn", "15"]).stdout;
+    let piped = command(&["learn", "15"]).env_remove("COLUMNS").output().expect("the binary starts");
+    let lesson = String::from_utf8_lossy(&piped.stdout);
     let events = lesson.lines().filter(|line| line.starts_with(" T+") && !line.contains(" $ "));
     assert!(events.count() <= 15, "{lesson}");
     assert!(lesson.lines().all(|line| line.chars().count() <= 100), "{lesson}");
