@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use rcsim_doctor::{COLLECT_SCRIPT, ClusterState, Input, Layout, ShownRepairs, report_with};
+use rcsim_report::Interest;
 
 use crate::arguments::{DoctorArguments, NodesArguments, TableFormat};
 use crate::destination::Destination;
@@ -29,7 +30,9 @@ pub(crate) fn doctor(arguments: &DoctorArguments, terminal: &Terminal) -> Result
         let (object, count) = rcsim_doctor::to_json(&clusters, repairs);
         (format!("{object}\n"), count)
     } else {
-        let (text, count) = report_with(&clusters, Layout { width: terminal.screen_width(), repairs });
+        let is_short = matches!(terminal.level, None | Some(Interest::Story));
+        let (text, count) =
+            report_with(&clusters, Layout { width: terminal.screen_width(), repairs, is_short });
         (rcsim_report::escape::in_lines(&text).to_string(), count)
     };
     if arguments.repair.is_some() && number > count {

@@ -1,24 +1,25 @@
 //! A repair as instructions: first the read-only checks, then what it can destroy, then the steps and their result.
 
 mod moves;
+mod steps;
 
 use std::collections::BTreeSet;
 
 use rcsim_protocol::phrases::agreeing;
-use rcsim_protocol::{Gather, SLOT_COUNT, SharedSort, SlotSet};
-use rcsim_report::escape::in_line;
+use rcsim_protocol::{Gather, SLOT_COUNT, SharedSort};
 
 use crate::cluster_state::{ClusterState, KnownNode, Status};
 use crate::commands::Commands;
 use crate::hazards::{missing_facts, overruled_masters};
 use crate::health::{Refusal, needs_replicas, refusals};
 use crate::loss::Severity;
+use crate::lost_data::Verdict;
 use crate::repair::Repair;
 use crate::step::Step;
-use crate::words::{joined, slots_text};
+use crate::words::joined;
 
 /// The use of a file with saved keys.
-pub(crate) const COPY_BACK: &str = "Afterwards, load the file into a server without cluster mode, and copy from there the \
+pub(crate) const COPY_BACK: &str = "Afterwards, load the copy into a server without cluster mode, and copy from there the \
                                     keys that the cluster lacks; the manual's page on doctor has the commands.";
 
 /// A sentence and the commands that belong to it.
@@ -94,6 +95,9 @@ impl Adviser<'_> {
         };
         let mut phrases: Vec<String> = repair.steps.iter().filter_map(phrase).collect();
         phrases.dedup();
+        if let endangered @ [_, ..] = &overwritten_copies(state, repair)[..] {
+            phrases.insert(0, format!("copy the files of {}", state.names(endangered)));
+        }
         match self.conditions(repair) {
             conditions if conditions.is_empty() => phrases.join(", "),
             conditions => format!("{} (only if {})", phrases.join(", "), joined(&conditions, "and")),
@@ -142,43 +146,9 @@ impl Adviser<'_> {
                 _ => Instruction::danger(&text),
             });
         }
-        for (index, step) in repair.steps.iter().enumerate() {
-            let mut commands = Commands(self.0).of_step(step);
-            let (pause_s, is_last) =
-                (step.pause(self.0).as_millis() / 1_000, index + 1 == repair.steps.len());
-            let is_confirmed = matches!(step, Step::Force(_) | Step::Takeover(_) | Step::Wait(_));
-            let mut text = format!("{}. {}", index + 1, self.step(step));
-            if pause_s > 0 && (!is_last || is_confirmed) {
-                if commands.is_empty() && !is_confirmed {
-                    text += " Then wait until the FAIL flags are cleared.";
-                }
-                commands.push(format!("sleep {pause_s}"));
-            }
-            if let Step::Backup(nodes) = step {
-                commands.extend(nodes.iter().flat_map(|node| Commands(self.0).backup(*node)));
-            }
-            commands.extend(self.confirmation(step));
-            instructions.push(Instruction::with_commands(text, commands));
-            instructions.extend(self.new_addresses().filter(|_| matches!(step, Step::Start(_))));
-        }
+        instructions.extend(self.steps(repair));
         instructions.push(Instruction::sentence(self.result(repair)));
         instructions
-    }
-
-    /// The command whose output tells the user whether to continue after a step.
-    fn confirmation(self, step: &Step) -> Option<String> {
-        let (commands, entry) = (Commands(self.0), self.0.entry_node().unwrap_or(0));
-        Some(match step {
-            Step::Force(node) | Step::Takeover(node) => commands.at(*node, "ROLE | head -n 1"),
-            Step::CountSlots(_) => commands.at(entry, "CLUSTER INFO | grep cluster_slots_assigned"),
-            Step::ListOpenSlots => {
-                commands.manager(&format!("check {} | grep 'slots are open'", commands.host_and_port(entry)))
-            }
-            Step::Drain { source: sender, slots, .. } | Step::Return { holder: sender, slots, .. } => {
-                commands.count_keys(*sender, slots)
-            }
-            _ => return None,
-        })
     }
 
     /// The read-only commands that show whether a repair destroys data, or rests on a wrong assumption.
@@ -234,8 +204,12 @@ impl Adviser<'_> {
         let mut moved: Vec<usize> = state.links.misaddressed.iter().map(|(_, node)| *node).collect();
         moved.shared_sort();
         moved.dedup();
-        let text = "Check first that each new address leads to the node with the id in the table above.";
-        check(text.to_owned(), each(&moved, "CLUSTER MYID"));
+        let ids: Vec<String> = moved.iter().map(|node| state.id_start(*node)).collect();
+        let text = format!(
+            "Check first that the new addresses lead to the IDs that begin with {}.",
+            joined(&ids, "and")
+        );
+        check(text, each(&moved, "CLUSTER MYID"));
         if repair.losses.iter().any(|loss| loss.is_of_unowned_slots()) {
             let masters = state.select(|node| node.runs() && !node.is_replica);
             let text =
@@ -252,7 +226,9 @@ impl Adviser<'_> {
                 state.names(unseen)
             )).marked(Purpose::Check));
         }
-        let resyncing = resyncing(state, repair);
+        let endangered = overwritten_copies(state, repair);
+        let mut resyncing = resyncing(state, repair);
+        resyncing.retain(|node| !endangered.contains(node));
         if !resyncing.is_empty() {
             checks.push(Instruction::sentence(format!(
                 "Copy the data files of {} to a safe place first. A node that returns as a replica drops its data, on \
@@ -272,150 +248,6 @@ impl Adviser<'_> {
         checks
     }
 
-    fn step(self, step: &Step) -> String {
-        let state = self.0;
-        let confirm = "Continue only if the last command prints \"master\". Otherwise its log has the reason: repeat this \
-                       step once, and if it fails again, start no node and run doctor again.";
-        match step {
-            Step::Wait(_) => "Give the cluster time to recover by itself.".to_owned(),
-            Step::Backup(nodes) => self.backup(nodes),
-            Step::Reconnect => {
-                "Let all nodes reach each other's client port and bus port, in both directions.".to_owned()
-            }
-            Step::BlockOldAddress { replica, master } => {
-                let (replica, master) = (state.name(*replica), state.name(*master));
-                format!(
-                    "Block connections from {replica} to the old address of {master}, for example with a firewall rule. \
-                     The address is in {replica}'s nodes.conf, and another server listens there now. Without the block, \
-                     {replica} syncs with that server and deletes all its own keys."
-                )
-            }
-            Step::Unblock => "Allow the blocked connections again.".to_owned(),
-            Step::Start(nodes) => self.start(nodes),
-            Step::Meet(pairs) => {
-                let nodes: Vec<usize> = pairs.iter().map(|(_, node)| *node).collect();
-                match nodes.iter().all(|node| state.nodes[*node].view.is_none()) && state.links.is_whole() {
-                    true => format!("If a CLUSTER RESET was run, join {} to the cluster again.", state.names(&nodes)),
-                    false if !state.links.unknown.is_empty() => format!(
-                        "Join {} to the cluster. The bus ports must be open, and any CLUSTER FORGET must be at least a \
-                         minute old.",
-                        state.names(&nodes)
-                    ),
-                    false => format!("Join {} to the cluster. The bus ports must be open.", state.names(&nodes)),
-                }
-            }
-            Step::Force(node) => {
-                format!("Have the masters elect {}{}. {confirm}", state.name(*node), self.siblings(*node))
-            }
-            Step::Takeover(node) => format!(
-                "Promote {}{} without an election. Never promote a replica while its master still serves clients: both \
-                 nodes would accept writes. {confirm}",
-                state.name(*node),
-                self.siblings(*node)
-            ),
-            Step::Replicate(pairs) => {
-                let pair = |(node, master): &(usize, usize)| {
-                    format!("{} a replica of {}", state.name(*node), state.name(*master))
-                };
-                format!("Make {}.", joined(&pairs.iter().map(pair).collect::<Vec<_>>(), "and"))
-            }
-            Step::Forget(nodes) => format!("Make every node forget {}.", state.names(nodes)),
-            Step::AddSlots(shares) => {
-                let share =
-                    |(node, slots): &(usize, _)| format!("{} to {}", slots_text(slots), state.name(*node));
-                format!("Give {}.", joined(&shares.iter().map(share).collect::<Vec<_>>(), "and"))
-            }
-            Step::Assign { told, owner, slots } => {
-                format!("Tell {} that {} owns {}.", state.name(*told), state.name(*owner), slots_text(slots))
-            }
-            Step::ListOpenSlots => {
-                let open: SlotSet = state.open_slots.iter().map(|mark| mark.slot).collect();
-                let known = if open.is_empty() { String::new() } else { format!(" besides {}", slots_text(&open)) };
-                format!(
-                    "Continue only if no slot is open{known}. Otherwise give doctor the CLUSTER NODES output of all \
-                     masters, because the next step could delete keys of those slots."
-                )
-            }
-            Step::CountSlots(least) => format!(
-                "Continue only if at least {least} slots are assigned. Otherwise the next step would take the slots of \
-                 a missing master and delete its keys: wait a minute, and run doctor again."
-            ),
-            Step::Fix { assigns: true } if state.may_hide_keys() => {
-                "Give each slot without an owner to a master. On Redis 8, and in databases other than 0, this command may \
-                 overlook the keys of a slot: give such slots to the master that has the keys first, with CLUSTER ADDSLOTS."
-                    .to_owned()
-            }
-            Step::Fix { assigns: true } => {
-                "Give each slot without an owner to the master that has keys in that slot, or else to any master."
-                    .to_owned()
-            }
-            Step::Drain { source, target, slots } => self.drain(*source, *target, slots),
-            Step::Return { holder, owner, slots, undoes } => self.return_keys(*holder, *owner, slots, *undoes),
-            Step::Close { holder, slots } => format!("Close {} on {}.", slots_text(slots), state.name(*holder)),
-            Step::Fix { assigns: false } => "Close the open slots.".to_owned(),
-            Step::Create => "Create the cluster. The command refuses nodes that have keys.".to_owned(),
-        }
-    }
-
-    fn backup(self, nodes: &[usize]) -> String {
-        let (replicas, masters): (Vec<usize>, Vec<usize>) =
-            nodes.iter().partition(|it| self.0.nodes[**it].is_replica);
-        let stop = match masters.is_empty() {
-            true => String::new(),
-            false => format!(
-                "Keep the network as it is, and stop all clients that write to {}. ",
-                self.0.names(&masters)
-            ),
-        };
-        let copy =
-            if replicas.is_empty() { "" } else { " After SAVE, copy the file out of the node's folder." };
-        format!(
-            "{stop}Save the keys of {}.{copy} Continue only when you have every file; if a command fails, remove the \
-             cause that it names, and repeat it. {COPY_BACK}",
-            self.0.names(nodes)
-        )
-    }
-
-    fn start(self, nodes: &[usize]) -> String {
-        let place = |node: &usize| match &self.0.nodes[*node] {
-            node if node.has_address() && node.status != Status::Replaced => {
-                format!("{} ({}:{})", node.name, in_line(&node.host), node.port)
-            }
-            node => format!(
-                "{} (at any free address; if it already runs elsewhere, CLUSTER MEET is enough)",
-                node.name
-            ),
-        };
-        format!(
-            "Start {} again, with the old nodes.conf and data files. If a node turns out to be running, open its bus \
-             port to the other nodes instead.",
-            joined(&nodes.iter().map(place).collect::<Vec<_>>(), "and")
-        )
-    }
-
-    /// A node that hears nobody cannot show whether the others have moved.
-    fn new_addresses(self) -> Option<Instruction> {
-        let entry = self.0.entry_node().filter(|_| !self.0.views.iter().any(|view| view.hears_others()))?;
-        Some(Instruction {
-            text:
-                "Or, if they already run at new addresses, as pods do after a restart, send CLUSTER MEET for \
-             each one:"
-                    .to_owned(),
-            commands: vec![Commands(self.0).at(entry, "CLUSTER MEET NEW-IP NEW-PORT")],
-            purpose: Purpose::Step,
-        })
-    }
-
-    /// The choice among replicas is the user's if the input does not show their data.
-    fn siblings(self, replica: usize) -> &'static str {
-        let master = self.0.nodes[replica].master;
-        let siblings = self.0.select(|node| node.runs() && node.master == master);
-        match siblings.len() > 1 && siblings.iter().any(|node| self.0.keys(*node).is_none()) {
-            true => " (or another replica of its master, if that one has more keys)",
-            false => "",
-        }
-    }
-
     fn result(self, repair: &Repair) -> String {
         let (state, end) = (self.0, &repair.end);
         let names = |nodes: &BTreeSet<usize>| state.names(&nodes.iter().copied().collect::<Vec<_>>());
@@ -425,10 +257,23 @@ impl Adviser<'_> {
         }];
         let loses_nothing = repair.losses.is_empty() && repair.hazards.is_empty();
         let whose = if resyncing(state, repair).is_empty() { "" } else { " that the cluster has now" };
-        parts.extend(loses_nothing.then(|| match &missing_facts(state, &repair.steps)[..] {
-            [] => format!("no key is lost{whose}"),
-            facts => {
-                format!("the simulation lost no key, but the input does not show {}", facts.join(", nor "))
+        let further = if state.lost_data().verdict() >= Verdict::Possibly { "further " } else { "" };
+        let endangered = overwritten_copies(state, repair);
+        if !endangered.is_empty() {
+            parts.push(format!(
+                "any data that only {} had are left only in your copy",
+                state.names(&endangered)
+            ));
+        }
+        parts.extend((loses_nothing && endangered.is_empty()).then(|| {
+            match &missing_facts(state, &repair.steps)[..] {
+                [] => format!("no {further}key is lost{whose}"),
+                facts => {
+                    format!(
+                        "the simulation lost no key, but the input does not show {}",
+                        facts.join(", nor ")
+                    )
+                }
             }
         }));
         parts.extend(self.remaining_refusals(repair));
@@ -547,6 +392,19 @@ fn resyncing(state: &ClusterState, repair: &Repair) -> Vec<usize> {
     started(repair).filter(|node| state.nodes[*node].slots.is_empty() && !is_mentioned(node)).collect()
 }
 
+/// The nodes whose files may be the only copy of some data, and that may come back as replicas in this repair.
+fn overwritten_copies(state: &ClusterState, repair: &Repair) -> Vec<usize> {
+    let copies = state.lost_data().stopped_copies();
+    let waits = repair.steps.iter().any(|step| matches!(step, Step::Wait(_)));
+    let is_replaced = |node: usize| {
+        let known = &state.nodes[node];
+        known.slots.is_empty()
+            || waits
+            || promoted(repair).any(|heir| state.nodes[heir].master == Some(known.id))
+    };
+    started(repair).filter(|node| copies.contains(node) && is_replaced(*node)).collect()
+}
+
 fn promoted(repair: &Repair) -> impl Iterator<Item = usize> {
     repair.steps.iter().filter_map(|step| match step {
         Step::Force(node) | Step::Takeover(node) => Some(*node),
@@ -554,7 +412,7 @@ fn promoted(repair: &Repair) -> impl Iterator<Item = usize> {
     })
 }
 
-fn started(repair: &Repair) -> impl Iterator<Item = usize> {
+pub(crate) fn started(repair: &Repair) -> impl Iterator<Item = usize> {
     repair
         .steps
         .iter()

@@ -7,6 +7,7 @@ use rcsim_protocol::{Change, Version};
 use rcsim_scenario::Span;
 
 use crate::cluster_state::{ClusterState, Status};
+use crate::lost_data::lacks_writes;
 use crate::overlap::Overlap;
 use crate::view::Source;
 
@@ -205,8 +206,11 @@ pub(crate) fn has_stale_data(state: &ClusterState, replica: usize) -> bool {
             .is_some_and(|seconds| u64::try_from(seconds).map_or(true, |it| it > limit_ms / 1_000))
 }
 
-/// Whether a replica's INFO shows that it stopped receiving writes before its master went silent, or has restarted.
+/// Whether a replica's offset or INFO shows that it stopped receiving writes before its master went silent, or has restarted.
 pub(crate) fn is_far_behind(state: &ClusterState, replica: usize, master: usize) -> bool {
+    if lacks_writes(state, replica, master) {
+        return true;
+    }
     let Some(link_down_s) = state.info(replica).and_then(|info| info.link_down_s) else { return false };
     let is_earlier =
         |silent: Span| link_down_s.unsigned_abs() > (silent + state.timeout()).as_millis() / 1_000 + 2;

@@ -2,6 +2,7 @@
 //!
 //! Nodes are referred to by their index in [`ClusterState::nodes`], which is also their place in a simulation.
 
+mod last_reports;
 mod links;
 mod members;
 mod moved_keys;
@@ -9,18 +10,22 @@ mod rivals;
 mod selection;
 mod stray_keys;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::OnceLock;
 
 use litemap::LiteMap;
 use rcsim_protocol::nodes_conf::SavedNode;
 use rcsim_protocol::{
     Change, Epoch, Gather, NodeFlags, NodeId, SLOT_COUNT, Settings, SharedSort, Slot, SlotSet, Version,
 };
+use rcsim_report::escape::in_line;
 use rcsim_scenario::Span;
 
 use crate::input::{Input, ServerInfo, Silence};
+use crate::lost_data::LostData;
 use crate::view::{RecordedView, Source};
 use crate::words::listed;
+use last_reports::LastReport;
 pub(crate) use links::Links;
 pub(crate) use rivals::Rivals;
 pub(crate) use stray_keys::StrayKeys;
@@ -124,6 +129,11 @@ pub struct ClusterState {
     pub(crate) tool_error: Option<String>,
     /// Sentences about the input itself.
     pub(crate) notes: Vec<String>,
+    /// The IDs of which the input has only the first digits, with these digits.
+    pub(crate) short_ids: BTreeMap<NodeId, String>,
+    last_reports: BTreeMap<usize, LastReport>,
+    /// Its sentences name nodes, so it is only worked out when they have their final names.
+    lost_data: OnceLock<LostData>,
     /// The index of each node.
     indexes: BTreeMap<NodeId, usize>,
     /// The indexes of each master's running replicas.
@@ -137,9 +147,29 @@ impl ClusterState {
             .into_iter()
             .map(|views| ClusterState::of(views, &input.silences))
             .collect();
+        // That a dead node refuses connections is neither an error nor news.
+        let dead = states.iter().flat_map(|state| &state.nodes).filter(|node| !node.runs());
+        let dead: BTreeSet<String> = dead.map(|node| format!("{}:{}", node.host, node.port)).gather();
+        let mut notes = Vec::new();
+        for ((host, port), silence) in &input.silences {
+            if *silence != Silence::Refused || !dead.contains(&format!("{host}:{port}")) {
+                notes.push(format!("{}:{port} {}", in_line(host), silence.text()));
+            }
+        }
+        notes.extend(input.notes);
+        if !input.short_ids.is_empty() {
+            notes.push(SHORT_IDS.to_owned());
+        }
+        let is_of_dead_node = |error: &String| {
+            let address = error.strip_prefix("Could not connect to").and_then(|rest| rest.split_once(" at "));
+            address
+                .and_then(|(_, rest)| rest.split(": ").next())
+                .is_some_and(|address| dead.contains(address))
+        };
+        states.iter_mut().for_each(|state| state.short_ids.clone_from(&input.short_ids));
         if let Some(first) = states.first_mut() {
-            first.notes.splice(0..0, input.notes);
-            first.tool_error = input.tool_error;
+            first.notes.splice(0..0, notes);
+            first.tool_error = input.tool_errors.into_iter().find(|error| !is_of_dead_node(error));
             first.loose_infos = input.loose_infos;
         }
         states
@@ -164,6 +194,9 @@ impl ClusterState {
             stray_keys: stray_keys::find(&nodes, &views, &open_slots),
             rivals: rivals::find(&nodes),
             loose_infos: Vec::new(),
+            short_ids: BTreeMap::new(),
+            last_reports: last_reports::find(&nodes, &all),
+            lost_data: OnceLock::new(),
             views,
             nodes,
             links,
@@ -180,7 +213,23 @@ impl ClusterState {
     /// the coming and going of other nodes.
     pub fn named_by_id(mut self) -> ClusterState {
         members::name_by_id(&mut self.nodes, &self.views);
+        self.lost_data.take();
         self
+    }
+
+    pub(crate) fn lost_data(&self) -> &LostData {
+        self.lost_data.get_or_init(|| LostData::of(self))
+    }
+
+    /// The last news of a node that does not run.
+    pub(crate) fn last_report(&self, node: usize) -> LastReport {
+        self.last_reports.get(&node).copied().unwrap_or_default()
+    }
+
+    /// The first eight digits of a node's ID, or as many as the input has.
+    pub(crate) fn id_start(&self, node: usize) -> String {
+        let id = self.nodes[node].id;
+        self.short_ids.get(&id).map_or_else(|| id.short(), |digits| digits.chars().take(8).collect())
     }
 
     /// Sentences about parts of the input that were not used, or that weaken the answer.
@@ -389,6 +438,8 @@ impl ClusterState {
     }
 }
 
+const SHORT_IDS: &str = "some node IDs are shortened. Where a command has ID-OF and a name, put the whole ID, which \
+                         CLUSTER NODES shows";
 /// An election, with its delay, takes less than this.
 const ELECTION_MS: u64 = 5_000;
 

@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use rcsim_protocol::SlotSet;
+use rcsim_protocol::{NodeId, SlotSet};
 use rcsim_report::shell::posix;
 
 use crate::cluster_state::ClusterState;
@@ -16,6 +16,14 @@ impl Commands<'_> {
     /// The lines of a step.
     pub(crate) fn of_step(self, step: &Step) -> Vec<String> {
         step.calls(self.0, &|node| self.address(node)).iter().map(|call| self.line(call)).collect()
+    }
+
+    /// A line with a word for the user to replace in place of each ID that the input has only in part.
+    pub(crate) fn without_made_up_ids(self, line: &str) -> String {
+        let hide = |line: String, id: &NodeId| {
+            line.replace(&id.to_string(), &format!("ID-OF-{}", self.0.name_of(*id)))
+        };
+        self.0.short_ids.keys().fold(line.to_owned(), hide)
     }
 
     /// A command for one node.

@@ -8,6 +8,7 @@ use rcsim_protocol::{SharedSort, SlotSet};
 
 use crate::cluster_state::{ClusterState, Status};
 use crate::health::{Memory, may_have_only_copy};
+use crate::lost_data::has_restarted;
 use crate::step::Step;
 use crate::words::slots_text;
 
@@ -15,6 +16,7 @@ use crate::words::slots_text;
 pub(crate) fn hazards(state: &ClusterState, steps: &[Step]) -> Vec<String> {
     let mut sentences = forgotten_targets(state);
     sentences.extend(takeover_in_a_minority(state, steps));
+    sentences.extend(steps.iter().filter_map(|step| revived_keys(state, step)));
     for step in steps {
         match step {
             Step::Drain { source: from, target: to, .. } | Step::Return { holder: from, owner: to, .. } => {
@@ -118,6 +120,22 @@ fn forgotten_targets(state: &ClusterState) -> Vec<String> {
         )
     };
     moves.into_iter().map(sentence).collect()
+}
+
+/// A master that starts with keys of other masters' slots has them from its files, and not from a migration.
+fn revived_keys(state: &ClusterState, step: &Step) -> Option<String> {
+    let (Step::Drain { target: holder, slots, .. } | Step::Return { holder, slots, .. }) = step else {
+        return None;
+    };
+    let sent: SlotSet = state.open_slots.iter().filter(|mark| mark.is_source).map(|mark| mark.slot).collect();
+    (has_restarted(state, *holder) && !slots.without(&sent).is_empty()).then(|| {
+        format!(
+            "{name} has loaded keys of other masters from its files. This repair makes them visible, and so brings back \
+             keys that clients have deleted since. If their owner lacks no keys, first delete them on {name}: send ASKING \
+             and DEL for each over one connection",
+            name = state.name(*holder)
+        )
+    })
 }
 
 /// The loss of a master that is backed up comes from the simulation.

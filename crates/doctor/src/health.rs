@@ -5,7 +5,7 @@
 //! | `writes` | failed saves, memory, `min-replicas-to-write`, paused writes |
 //! | `access` | nodes that clients cannot use: no answer, a wrong address, other ACL rules or limits |
 //! | `addresses` | a master's address that a single node has lost, or not updated |
-//! | `copies` | replication links, and keys outside a master's slots |
+//! | `copies` | replication links, a replica's own open slots, and keys outside a master's slots |
 //! | `warnings` | counters and settings that point to trouble, but do not show any now |
 //! | `coverage` | the checks that the input allows |
 
@@ -23,7 +23,7 @@ use crate::input::ServerInfo;
 pub(crate) use addresses::lost_in_one_view;
 pub(crate) use copies::may_have_only_copy;
 pub(crate) use coverage::{checked, unchecked};
-pub(crate) use warnings::{sparse_masters, warnings};
+pub(crate) use warnings::warnings;
 pub(crate) use writes::{Memory, Refusal, needs_replicas, refusals};
 
 /// Something that is wrong now.
@@ -40,6 +40,7 @@ pub(crate) fn faults(state: &ClusterState) -> Vec<Fault> {
     faults.extend(writes::faults(state));
     faults.extend(copies::broken_links(state));
     faults.extend(copies::hidden_keys(state));
+    faults.extend(copies::replica_marks(state));
     faults
 }
 

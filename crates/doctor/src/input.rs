@@ -5,10 +5,12 @@ mod cluster_shards;
 mod collected;
 mod node_lines;
 mod server_info;
+mod short_ids;
 mod text;
 mod view_bounds;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use rcsim_protocol::NodeId;
 use rcsim_report::escape::in_line;
@@ -75,8 +77,11 @@ pub struct Input {
     pub(crate) loose_infos: Vec<ServerInfo>,
     /// Sentences about parts of the input that were not used.
     pub(crate) notes: Vec<String>,
-    /// The first error of redis-cli or a server that is no part of a check's result, such as a refused write.
-    pub(crate) tool_error: Option<String>,
+    /// The errors of redis-cli or a server that are no part of a check's result, such as a refused write. The collect
+    /// script's failures to connect are among the silences instead.
+    pub(crate) tool_errors: Vec<String>,
+    /// The IDs that the texts have only in a shortened form, with their first digits. The rest is made up.
+    pub(crate) short_ids: BTreeMap<NodeId, String>,
     /// The nodes of all views.
     ids: BTreeSet<NodeId>,
     /// The nodes that have given a view.
@@ -90,6 +95,7 @@ impl Input {
     /// [`PasteError`], if the text lists no node or is too large, or if a line has an impossible value.
     pub fn add(&mut self, name: &str, text: &str) -> Result<(), PasteError> {
         let mut lines = text::lines(text, MOST_LINES).ok_or(PasteError::TooManyLines)?;
+        self.short_ids.extend(short_ids::complete(&mut lines, &self.ids));
         let (before, mut first_silence) = (self.views.len(), None);
         for section in collected::sections(&mut lines) {
             let views = read_views(section.lines)?;
@@ -99,7 +105,10 @@ impl Input {
                 self.loose_infos.extend(ServerInfo::read_several(section.lines));
             }
             if !is_collected {
-                self.tool_error = self.tool_error.take().or_else(|| server_error(section.lines));
+                self.tool_errors.extend(server_error(section.lines));
+            }
+            if !is_collected || !views.is_empty() {
+                self.tool_errors.extend(tool_errors(section.lines));
             }
             self.ids.extend(views.iter().flat_map(|view| &view.nodes).map(|line| line.id));
             if self.ids.len() > MOST_NODES {
@@ -110,9 +119,7 @@ impl Input {
                 return Err(PasteError::TooManyTables);
             }
             if let Some(address) = section.address.clone().filter(|_| views.is_empty()) {
-                let silence = section.silence();
-                self.notes.push(format!("{}:{} {}", in_line(&address.0), address.1, silence.text()));
-                self.silences.insert(address, silence);
+                self.silences.insert(address, section.silence());
             }
             let asked_at = section.address.filter(|_| views.len() == 1);
             self.views
@@ -132,7 +139,6 @@ impl Input {
             };
             return Err(PasteError::NoNodes { found });
         }
-        self.tool_error = self.tool_error.take().or_else(|| tool_error(&lines));
         self.notes.extend(unused_lines(&in_line(name), &lines));
         Ok(())
     }
@@ -159,6 +165,8 @@ fn read_views(lines: &mut [Line]) -> Result<Vec<RecordedView>, PasteError> {
             known => view.is_partial || known > Some(listed),
         };
         view.current_epoch = view.current_epoch.max(info.current_epoch);
+        view.shards =
+            Arc::new(info.field("rcsim_offsets").map(cluster_shards::collected_offsets).unwrap_or_default());
         view.info = info;
     }
     views.extend(check.into_iter().chain(shards));
@@ -168,9 +176,9 @@ fn read_views(lines: &mut [Line]) -> Result<Vec<RecordedView>, PasteError> {
     Ok(views)
 }
 
-fn tool_error(lines: &[Line]) -> Option<String> {
+fn tool_errors(lines: &[Line]) -> impl Iterator<Item = String> {
     let is_result = |text: &str| text.contains("agree about") || text.contains("Not all 16384");
-    lines.iter().filter(|line| !is_result(&line.text)).find_map(|line| {
+    lines.iter().filter(move |line| !is_result(&line.text)).filter_map(|line| {
         let start = line.text.find("[ERR]").or_else(|| line.text.find("Could not connect to"))?;
         let error: String = line.text[start..].trim_end().chars().take(QUOTED_WIDTH).collect();
         Some(in_line(&error).into_owned())
@@ -222,7 +230,7 @@ fn instead(lines: &[Line]) -> String {
     let has = |words: &str| lines.iter().any(|line| line.text.contains(words));
     if let Some(line) = lines.iter().find(|line| !line.is_used && line.resembles_a_node()) {
         return format!(
-            "line {} is not a whole line of CLUSTER NODES: it needs the id of 40 characters, ip:port, flags, master, two \
+            "line {} is not a whole line of CLUSTER NODES: it needs the id, ip:port, flags, master, two \
              times, epoch and link state",
             line.number
         );

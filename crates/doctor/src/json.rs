@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 use crate::advice::{Instruction, Purpose};
 use crate::cluster_state::{ClusterState, Status};
 use crate::layout::ShownRepairs;
+use crate::lost_data::Verdict;
 use crate::report::{Answer, several_clusters};
 use crate::section::{Section, Topic};
 
@@ -21,10 +22,23 @@ fn cluster(state: &ClusterState, answer: &Answer) -> Value {
     json!({
         "down": answer.summary.down,
         "why": answer.summary.why,
+        "lost": answer.summary.lost,
+        "loss": loss(state),
         "first": answer.summary.first,
         "nodes": Value::from_iter((0..state.nodes.len()).map(|index| node(state, index))),
         "sections": Value::from_iter(answer.sections.iter().map(section)),
     })
+}
+
+fn loss(state: &ClusterState) -> Value {
+    let lost = state.lost_data();
+    let answer = match lost.verdict() {
+        Verdict::NoSign => "no-sign",
+        Verdict::CannotTell => "cannot-tell",
+        Verdict::Possibly => "possibly",
+        Verdict::Yes => "yes",
+    };
+    json!({ "answer": answer, "copies": Value::from_iter(lost.copies().into_iter().map(|node| state.name(node))) })
 }
 
 fn node(state: &ClusterState, index: usize) -> Value {
@@ -40,7 +54,7 @@ fn node(state: &ClusterState, index: usize) -> Value {
     let slots = node.slots.runs().into_iter().map(|(first, last)| json!([first.number(), last.number()]));
     json!({
         "name": node.name,
-        "id": node.is_listed.then(|| node.id.to_string()),
+        "id": (node.is_listed && !state.short_ids.contains_key(&node.id)).then(|| node.id.to_string()),
         "address": (node.port != 0).then(|| format!("{}:{}", node.host, node.port)),
         "role": if node.is_replica || node.master.is_some() { "replica" } else { "master" },
         "master": node.master.map(|master| state.name_of(master)),
@@ -53,6 +67,7 @@ fn node(state: &ClusterState, index: usize) -> Value {
 fn section(section: &Section) -> Value {
     let topic = match section.topic {
         Topic::Input => "input",
+        Topic::LostData => "lost-data",
         Topic::Faults => "faults",
         Topic::AllClear => "no-fault",
         Topic::Warnings => "warnings",

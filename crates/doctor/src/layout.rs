@@ -15,6 +15,8 @@ pub struct Layout {
     pub width: Option<usize>,
     /// The repairs whose steps are shown.
     pub repairs: ShownRepairs,
+    /// Leaves out what is not needed for the next step, such as the nodes and the forecast.
+    pub is_short: bool,
 }
 
 /// The repairs whose steps are shown. The others have only their titles.

@@ -6,6 +6,7 @@
 //! | `cluster_state`, `disagreement` | the facts that all tables give together |
 //! | `diagnosis`, `risks` | defects and warnings, in sentences |
 //! | `health` | faults that no node table shows, such as refused writes, and their remedies |
+//! | `lost_data` | whether data were lost already, and which node may still have them |
 //! | `case` | the ways to fill in what the input does not show |
 //! | `recorded_scenario`, `keys` | a simulated cluster for one case, and its keys |
 //! | `step`, `plan` | the steps that may repair the cluster |
@@ -13,7 +14,7 @@
 //! | `repair`, `loss`, `prognosis` | the worst result over all cases, with and without a repair |
 //! | `hazards` | the losses of a repair that only the input shows |
 //! | `repair_scenario` | a repair as a scenario, for the lab |
-//! | `summary` | the first three lines: is it down, why, and what to do first |
+//! | `summary` | the first four lines: is it down, why, were data lost, and what to do first |
 //! | `commands`, `advice`, `report`, `section`, `words` | the parts of the answer |
 //! | `layout`, `json` | the answer as text, and as JSON |
 
@@ -31,6 +32,7 @@ mod json;
 mod keys;
 mod layout;
 mod loss;
+mod lost_data;
 mod node_table;
 mod overlap;
 mod plan;

@@ -4,13 +4,14 @@ use rcsim_protocol::phrases::counted;
 use rcsim_report::escape::in_line;
 use rcsim_scenario::Scenario;
 
-use crate::advice::{Adviser, Instruction};
+use crate::advice::{Adviser, Instruction, started};
 use crate::cluster_state::{ClusterState, Status};
 use crate::commands::Commands;
 use crate::diagnosis::diagnosis;
-use crate::health::{self, Fault};
+use crate::health;
 use crate::keys::samples;
 use crate::layout::{Layout, ShownRepairs};
+use crate::lost_data::rescue;
 use crate::plan::{Means, Strategy, plan};
 use crate::prognosis::prognosis;
 use crate::repair::{Bench, Repair};
@@ -29,6 +30,8 @@ const COLLECT: &str =
     "`rcsim doctor --collect` prints a read-only script that gathers the missing facts from all nodes";
 const COLLECT_FIRST: &str = "run the script of `rcsim doctor --collect`, and give doctor its output";
 const BY_HAND: &str = "repair it by hand: the cluster is too large to simulate";
+const CHOICE: &str = " Use the first repair whose conditions apply to your cluster.";
+const OPTIONS: &str = " Add your own password and TLS options to each call of redis-cli.";
 const UNTESTED: &str = "what helps (not simulated)";
 const COLLECT_NEEDS: &str = "the collect script gathers these facts from nodes of version 7.0 or later that answer, if its \
                              user may run EVAL, EVAL_RO, CONFIG GET and ACL LIST";
@@ -81,57 +84,126 @@ pub(crate) struct Answer {
 
 impl Answer {
     pub(crate) fn of(state: &ClusterState, shown: ShownRepairs) -> Answer {
-        let mut repairs = Vec::new();
         let defects = diagnosis(state);
         let faults = health::faults(state);
         let wrong = [defects.clone(), faults.iter().map(|it| it.text.clone()).collect()].concat();
-        let mut sections = vec![Section::list(Topic::Input, "about the input", state.notes())];
-        let is_current = state.is_partial() || state.slots_of_unseen_owner().is_empty();
-        sections.push(match wrong.is_empty() {
-            true => all_clear(state),
-            false if is_current => Section::list(Topic::Faults, "what is wrong", &wrong),
-            false => Section::list(Topic::Faults, "what is wrong, if this table is up to date", &wrong),
-        });
         let warnings = [risks(state), health::warnings(state)].concat();
-        sections.push(Section::list(Topic::Warnings, "warnings", &warnings));
         let has_work = !defects.is_empty() || !plan(state, Strategy::Restart, Means::ALL[0]).is_empty();
-        let remedy = faults.first().map(first_remedy);
-        sections.push(remedies(faults, has_work));
-        let stray_slots: usize = state.stray_keys.iter().map(|stray| usize::from(stray.slots().len())).sum();
-        let is_too_large =
-            state.nodes.len() > MOST_SIMULATED || state.open_slots.len() + stray_slots > MOST_OPEN_SLOTS;
-        let first = if !is_current {
-            sections.push(Section::paragraph(Topic::NoRepair, STALE_IMPORTER));
-            "change nothing yet: give doctor the CLUSTER NODES output of all masters".to_owned()
-        } else if state.is_partial() || (has_work && is_too_large) {
-            sections.push(no_advice(state));
-            if state.is_partial() { COLLECT_FIRST } else { BY_HAND }.to_owned()
-        } else if has_work && state.nodes.len() == 1 {
-            sections.push(Section::instructions(Topic::Remedies, UNTESTED, Adviser(state).for_a_lone_node()));
-            "count its keys, and give doctor the output of the other nodes, if there are any".to_owned()
-        } else if has_work {
-            let simulated;
-            (simulated, repairs) = self::simulated(state, !defects.is_empty(), shown);
-            sections.extend(simulated);
-            repairs
-                .first()
-                .map_or_else(|| without_repair(state).to_owned(), |repair| first_step(state, repair))
-        } else {
-            without_work(state, !warnings.is_empty()).to_owned()
-        };
-        sections.push(Section::list(
-            Topic::Missing,
-            "not in the input",
-            &gaps(state, has_work, wrong.is_empty()),
-        ));
+        let work = Work::of(state, has_work, !defects.is_empty(), shown);
+        let started: Vec<usize> = work.repairs.first().into_iter().flat_map(started).collect();
+        let mut remedies = vec![rescue(state, &started)];
+        remedies.extend(faults.into_iter().map(|fault| fault.remedy));
+        remedies.retain(|remedy| !remedy.is_empty());
+        let first = remedies.first().map(|remedy| first_remedy(remedy)).or(work.first);
+        let mut warning_list = Section::list(Topic::Warnings, "warnings", &warnings);
+        if first.is_some() {
+            warning_list = warning_list.into_detail(&counted(warnings.len(), "warning"));
+        }
+        // Remedies come before a repair, whose steps may need the same nodes.
+        let title = if has_work { "what helps first (not simulated)" } else { UNTESTED };
+        let mut sections = vec![
+            Section::list(Topic::Input, "about the input", state.notes()),
+            Section::list(
+                Topic::LostData,
+                "more about lost data",
+                &state.lost_data().further_findings(state),
+            ),
+            what_is_wrong(state, &wrong),
+            warning_list,
+            Section::instructions(Topic::Remedies, title, remedies.into_iter().flatten().collect()),
+        ];
+        sections.extend(work.sections);
+        let gaps = gaps(state, has_work, wrong.is_empty());
+        sections.push(
+            Section::list(Topic::Missing, "not in the input", &gaps).into_detail("what the input lacks"),
+        );
         sections.retain(|section| !section.items.is_empty());
-        Answer { summary: summary(state, &wrong, remedy.unwrap_or(first)), sections, repairs }
+        for command in sections.iter_mut().flat_map(|it| &mut it.items).flat_map(|it| &mut it.commands) {
+            *command = Commands(state).without_made_up_ids(command);
+        }
+        let first = first.unwrap_or_else(|| without_work(state, !warnings.is_empty()).to_owned());
+        Answer { summary: summary(state, &wrong, first), sections, repairs: work.repairs }
     }
 
     fn text(&self, state: &ClusterState, layout: Layout) -> String {
-        let mut parts = vec![self.summary.text(layout), nodes(state, layout)];
-        parts.extend(self.sections.iter().map(|section| section.text(layout)));
+        let mut parts = vec![self.summary.text(layout)];
+        if !layout.is_short {
+            parts.push(nodes(state, layout));
+        }
+        let shown = self.sections.iter().filter(|section| !layout.is_short || section.detail.is_none());
+        parts.extend(shown.map(|section| section.text(layout)));
+        if layout.is_short {
+            parts.push(layout.wrapped("", "", &self.footer(state)));
+        }
         parts.join("\n")
+    }
+
+    /// The end of the short answer, which names what it has left out.
+    fn footer(&self, state: &ClusterState) -> String {
+        let mut details = vec![format!("the {}", counted(state.nodes.len(), "node"))];
+        details.extend(self.sections.iter().filter_map(|section| section.detail.clone()));
+        let mut items = self.sections.iter().flat_map(|section| &section.items);
+        let choice = if self.repairs.len() > 1 { CHOICE } else { "" };
+        let options = if items.any(|item| !item.commands.is_empty()) { OPTIONS } else { "" };
+        format!("{choice}{options} `-v` also prints {}.", joined(&details, "and")).trim_start().to_owned()
+    }
+}
+
+/// The part of the answer that deals with the defects in the node tables.
+struct Work {
+    sections: Vec<Section>,
+    repairs: Vec<Repair>,
+    /// The first thing to do, if there is any.
+    first: Option<String>,
+}
+
+impl Work {
+    fn of(state: &ClusterState, has_work: bool, is_broken: bool, shown: ShownRepairs) -> Work {
+        let without_repairs = |section: Section, first: &str| Work {
+            sections: vec![section],
+            repairs: Vec::new(),
+            first: Some(first.to_owned()),
+        };
+        let stray_slots: usize = state.stray_keys.iter().map(|stray| usize::from(stray.slots().len())).sum();
+        let is_too_large =
+            state.nodes.len() > MOST_SIMULATED || state.open_slots.len() + stray_slots > MOST_OPEN_SLOTS;
+        if !is_current(state) {
+            let first = "change nothing yet: give doctor the CLUSTER NODES output of all masters";
+            without_repairs(Section::paragraph(Topic::NoRepair, STALE_IMPORTER), first)
+        } else if state.is_partial() || (has_work && is_too_large) {
+            without_repairs(no_advice(state), if state.is_partial() { COLLECT_FIRST } else { BY_HAND })
+        } else if has_work && state.nodes.len() == 1 {
+            let advice = Section::instructions(Topic::Remedies, UNTESTED, Adviser(state).for_a_lone_node());
+            without_repairs(
+                advice,
+                "count its keys, and give doctor the output of the other nodes, if there are any",
+            )
+        } else if has_work {
+            let (sections, repairs) = simulated(state, is_broken, shown);
+            let first = repairs
+                .first()
+                .map_or_else(|| without_repair(state).to_owned(), |repair| first_step(state, repair));
+            Work { sections, repairs, first: Some(first) }
+        } else {
+            Work { sections: Vec::new(), repairs: Vec::new(), first: None }
+        }
+    }
+}
+
+/// Whether the input shows the present owners of the slots, as far as it goes.
+fn is_current(state: &ClusterState) -> bool {
+    state.is_partial() || state.slots_of_unseen_owner().is_empty()
+}
+
+fn what_is_wrong(state: &ClusterState, wrong: &[String]) -> Section {
+    if !wrong.is_empty() {
+        let title =
+            if is_current(state) { "what is wrong" } else { "what is wrong, if this table is up to date" };
+        return Section::list(Topic::Faults, title, wrong);
+    }
+    match state.lost_data().cause() {
+        Some(cause) => Section::list(Topic::Faults, "what is wrong", &[cause.to_owned()]),
+        None => all_clear(state),
     }
 }
 
@@ -145,6 +217,9 @@ fn without_repair(state: &ClusterState) -> &'static str {
 
 /// The first step if no fault was found.
 fn without_work(state: &ClusterState, has_warnings: bool) -> &'static str {
+    if state.lost_data().cause().is_some() {
+        return "copy every node's data files; then find out which keys are missing, and restore them from a backup";
+    }
     match (has_warnings, health::unchecked(state).is_empty() && state.tool_error.is_none()) {
         (true, _) => "read the warnings below",
         (false, true) => "nothing",
@@ -169,8 +244,8 @@ fn all_clear(state: &ClusterState) -> Section {
     let checked =
         [vec!["roles, slots and failure flags in the node tables".to_owned()], health::checked(state)]
             .concat();
-    let always = ["your clients' network, passwords and commands", "keys that were lost earlier"];
-    let unchecked = [health::unchecked(state), always.map(str::to_owned).to_vec()].concat();
+    let always = "your clients' network, passwords and commands".to_owned();
+    let unchecked = [health::unchecked(state), vec![always]].concat();
     let title = match health::unchecked(state).is_empty() {
         true => "nothing is wrong in what was checked",
         false => {
@@ -182,12 +257,6 @@ fn all_clear(state: &ClusterState) -> Section {
         title,
         &[format!("checked: {}", checked.join("; ")), format!("not checked: {}", unchecked.join("; "))],
     )
-}
-
-/// The remedies for the faults that no simulation has. They come before a repair, whose steps may need the same nodes.
-fn remedies(faults: Vec<Fault>, has_work: bool) -> Section {
-    let title = if has_work { "what helps first (not simulated)" } else { UNTESTED };
-    Section::instructions(Topic::Remedies, title, faults.into_iter().flat_map(|fault| fault.remedy).collect())
 }
 
 fn simulated(state: &ClusterState, is_broken: bool, shown: ShownRepairs) -> (Vec<Section>, Vec<Repair>) {
@@ -204,11 +273,9 @@ fn simulated(state: &ClusterState, is_broken: bool, shown: ShownRepairs) -> (Vec
         || state.nodes.iter().any(|node| node.is_outside);
     let has_handshakes = state.views.iter().any(|view| !view.handshakes.is_empty());
     if is_broken && is_explained {
-        sections.push(Section::list(
-            Topic::Prognosis,
-            "what happens without intervention (simulated)",
-            &prognosis(state, &bench.untreated),
-        ));
+        let title = "what happens without intervention (simulated)";
+        let forecast = Section::list(Topic::Prognosis, title, &prognosis(state, &bench.untreated));
+        sections.push(forecast.into_detail("the forecast"));
     }
     let mut repairs = bench.repairs();
     // The simulated cluster lacks a defect whose cause is unknown, so its recovery proves nothing.
@@ -229,20 +296,22 @@ fn simulated(state: &ClusterState, is_broken: bool, shown: ShownRepairs) -> (Vec
         sections.extend(is_broken.then(|| Section::line(Topic::NoRepair, none)));
         return (sections, repairs);
     }
-    let choice =
-        if repairs.len() > 1 { " Use the first repair whose conditions apply to your cluster." } else { "" };
+    let choice = if repairs.len() > 1 { CHOICE } else { "" };
     let method = format!(
         "The input does not show everything, so each repair was simulated with test keys in {cases}. The \
-         worst result is reported.{choice} Add your own password and TLS options to each call of redis-cli."
+         worst result is reported.{choice}{OPTIONS}"
     );
-    sections.push(Section::indented(Topic::Method, "what helps", &method));
+    sections.push(
+        Section::indented(Topic::Method, "what helps", &method).into_detail("how the repairs were tested"),
+    );
     if repairs.len() > 1 && state.missing_masters().len() > 1 {
         let hint = "If the checks give different results for different shards, do only the steps for one shard, and \
          then run doctor again.";
         sections.push(Section::indented(Topic::Method, "", hint));
     }
     sections.extend(shown_repairs(state, &repairs, shown));
-    sections.push(Section::instructions(Topic::Afterwards, "afterwards", follow_up(state, &repairs)));
+    let afterwards = Section::instructions(Topic::Afterwards, "afterwards", follow_up(state, &repairs));
+    sections.push(afterwards.into_detail("what to do afterwards"));
     (sections, repairs)
 }
 
@@ -389,8 +458,11 @@ fn nodes(state: &ClusterState, layout: Layout) -> String {
             Status::Down => ", failed",
             Status::Replaced => ", address lost",
         };
-        let (id, status) =
-            if node.is_listed { (node.id.short(), status) } else { ("unknown".to_owned(), ", forgotten") };
+        let (id, status) = if node.is_listed {
+            (state.id_start(index), status)
+        } else {
+            ("unknown".to_owned(), ", forgotten")
+        };
         layout.line(
             "      ",
             &format!("  {:<4} {id:<8}  {:<widest$}  {role}{keys}{status}", node.name, address(index)),

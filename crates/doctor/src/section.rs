@@ -1,12 +1,14 @@
 //! A part of the answer, before it becomes text or JSON. Both are made from the same parts, so JSON lacks no caveat.
 
-use crate::advice::Instruction;
+use crate::advice::{COPY_BACK, Instruction};
 use crate::layout::Layout;
 
 /// What a section is about.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Topic {
     Input,
+    /// The findings about lost data, but for the first, which is in the summary.
+    LostData,
     Faults,
     AllClear,
     Warnings,
@@ -39,17 +41,28 @@ pub(crate) struct Section {
     pub(crate) topic: Topic,
     pub(crate) title: String,
     pub(crate) items: Vec<Instruction>,
+    /// The short answer leaves it out, and names it with these words.
+    pub(crate) detail: Option<String>,
     form: Form,
 }
 
 impl Section {
     pub(crate) fn list(topic: Topic, title: &str, sentences: &[String]) -> Section {
         let items = sentences.iter().map(Instruction::sentence).collect();
-        Section { topic, title: title.to_owned(), items, form: Form::List }
+        Section { topic, title: title.to_owned(), items, detail: None, form: Form::List }
     }
 
-    pub(crate) fn instructions(topic: Topic, title: &str, items: Vec<Instruction>) -> Section {
-        Section { topic, title: title.to_owned(), items, form: Form::Instructions }
+    pub(crate) fn instructions(topic: Topic, title: &str, mut items: Vec<Instruction>) -> Section {
+        // Several instructions may save keys, and all copies are used in the same way.
+        for item in items.iter_mut().filter(|item| item.text.ends_with(COPY_BACK)).skip(1) {
+            item.text.truncate(item.text.len() - COPY_BACK.len() - 1);
+        }
+        Section { topic, title: title.to_owned(), items, detail: None, form: Form::Instructions }
+    }
+
+    /// Keeps the section out of the short answer, which names it with these words instead.
+    pub(crate) fn into_detail(self, name: &str) -> Section {
+        Section { detail: Some(name.to_owned()), ..self }
     }
 
     pub(crate) fn paragraph(topic: Topic, text: &str) -> Section {
@@ -65,6 +78,7 @@ impl Section {
             topic,
             title: String::new(),
             items: vec![Instruction::sentence(text)],
+            detail: None,
             form: Form::Lines(""),
         }
     }

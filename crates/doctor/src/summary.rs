@@ -1,13 +1,14 @@
-//! The first three lines of the answer: is the cluster down, why, and what to do first.
+//! The first four lines of the answer: is the cluster down, why, were data lost, and what to do first.
 //!
-//! They describe the moment of the input. "No" is only said if no fault was found.
+//! They describe the moment of the input. The cluster is only called not down if all masters have shown that they serve.
 
 use rcsim_protocol::phrases::{agreeing, counted};
 use rcsim_protocol::{NodeFlags, SlotSet};
 
-use crate::advice::{Adviser, Purpose};
+use crate::advice::{Adviser, Instruction, Purpose};
 use crate::cluster_state::{ClusterState, Status};
-use crate::health::{self, Fault, Refusal, refusals};
+use crate::disagreement::disagreements;
+use crate::health::{self, Refusal, refusals};
 use crate::layout::Layout;
 use crate::repair::Repair;
 use crate::step::Step;
@@ -16,16 +17,22 @@ use crate::words::{about, slots_text};
 /// The state of the service, with its cause unless that is the first sentence of the diagnosis.
 type Service = (String, Option<String>);
 
-/// The three lines.
+/// The four lines.
 pub(crate) struct Summary {
     pub(crate) down: String,
     pub(crate) why: String,
+    pub(crate) lost: String,
     pub(crate) first: String,
 }
 
 impl Summary {
     pub(crate) fn text(&self, layout: Layout) -> String {
-        let lines = [("down?  ", &self.down), ("why    ", &self.why), ("first  ", &self.first)];
+        let lines = [
+            ("down?  ", &self.down),
+            ("why    ", &self.why),
+            ("lost?  ", &self.lost),
+            ("first  ", &self.first),
+        ];
         lines.map(|(label, text)| layout.wrapped(label, "       ", text)).concat()
     }
 }
@@ -34,22 +41,21 @@ impl Summary {
 pub(crate) fn summary(state: &ClusterState, wrong: &[String], first: String) -> Summary {
     let checks = [without_overview, without_masters, divided, unusable_masters];
     let found = checks.iter().find_map(|check| check(state));
+    let is_serving = found.is_none();
     let (down, cause) = found.unwrap_or_else(|| (without_outage(state, wrong.is_empty()).to_owned(), None));
     let error = state.tool_error.as_ref().map(|_| "the node tables do not explain the error in the input");
     let stated = wrong.first().map(|text| first_sentence(text)).or(error);
-    let sparse = health::sparse_masters(state).map(|(nodes, fullest)| {
-        format!("{} may have lost data: {} has far more keys", state.names(&nodes), state.name(fullest))
-    });
-    let why = cause.as_deref().or(stated).or(sparse.as_deref()).unwrap_or("no fault was found");
-    Summary { down, why: why.to_owned(), first }
+    let lost = state.lost_data();
+    // A loss explains more than the dead node or the open slot that it has left behind, unless clients fail now.
+    let of_loss = if is_serving { lost.cause() } else { None };
+    let why = cause.as_deref().or(of_loss).or(stated).or(lost.cause()).unwrap_or("no fault was found");
+    Summary { down, why: why.to_owned(), lost: lost.headline(state), first }
 }
 
-/// The first thing to do if a fault has a remedy that is not simulated.
-pub(crate) fn first_remedy(fault: &Fault) -> String {
-    let step =
-        fault.remedy.iter().find(|it| it.purpose != Purpose::Danger).map(|it| first_sentence(&it.text));
-    let is_dangerous =
-        fault.remedy.iter().any(|it| matches!(it.purpose, Purpose::Danger | Purpose::RiskyStep));
+/// The first thing to do if there is a remedy that is not simulated.
+pub(crate) fn first_remedy(remedy: &[Instruction]) -> String {
+    let step = remedy.iter().find(|it| it.purpose != Purpose::Danger).map(|it| first_sentence(&it.text));
+    let is_dangerous = remedy.iter().any(|it| matches!(it.purpose, Purpose::Danger | Purpose::RiskyStep));
     let read = if is_dangerous { "read the DANGER under \"what helps\"" } else { "follow \"what helps\"" };
     step.map_or_else(|| read.to_owned(), |step| format!("{read}. {step}"))
 }
@@ -59,7 +65,7 @@ pub(crate) fn first_step(state: &ClusterState, repair: &Repair) -> String {
     let adviser = Adviser(state);
     let instructions = adviser.instructions(repair);
     let has = |purpose| instructions.iter().any(|it| it.purpose == purpose);
-    let care = match (has(Purpose::Check), has(Purpose::Danger)) {
+    let care = match (has(Purpose::Check), has(Purpose::Danger) || has(Purpose::RiskyStep)) {
         (true, true) => "; run its checks and read its DANGER before",
         (false, true) => "; read its DANGER before",
         (true, false) => "; run its checks before",
@@ -69,6 +75,7 @@ pub(crate) fn first_step(state: &ClusterState, repair: &Repair) -> String {
     let has_empty_heir =
         |master: &usize| state.running_replicas(*master).iter().any(|it| state.keys(*it) == Some(0));
     let may_wait = repair.hazards.is_empty()
+        && !has(Purpose::RiskyStep)
         && !repair.steps.iter().any(|step| matches!(step, Step::Backup(_)))
         && !state.missing_masters().iter().any(has_empty_heir);
     match repair.steps[..] {
@@ -224,9 +231,26 @@ fn unusable_masters(state: &ClusterState) -> Option<Service> {
     Some((down, cause.map(|cause| format!("{}{others}", first_sentence(&cause)))))
 }
 
+/// Whether every master has passed the write test, and no fault can keep a client from it.
+fn serves_all_slots(state: &ClusterState) -> bool {
+    let has_passed = |master: &usize| {
+        state.info(*master).is_some_and(|info| {
+            info.is_state_ok == Some(true)
+                && info.field("rcsim_write_test").map(str::trim) == Some("accepted")
+        })
+    };
+    state.masters().iter().all(has_passed)
+        && state.links.is_whole()
+        && state.rivals.is_empty()
+        && disagreements(state).is_empty()
+        && health::faults(state).is_empty()
+}
+
 fn without_outage(state: &ClusterState, is_well: bool) -> &'static str {
     if state.tool_error.is_some() {
         "cannot tell: every slot has a running master, but the input has an error"
+    } else if !is_well && serves_all_slots(state) {
+        "no"
     } else if !is_well {
         "not by the node tables, but there is a fault"
     } else if health::unchecked(state).is_empty() {

@@ -1,12 +1,16 @@
 //! One node's table of the cluster, as it appears in the input.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use rcsim_protocol::nodes_conf::SavedNode;
 use rcsim_protocol::{Epoch, Gather, NodeFlags, NodeId, SlotSet};
 
 use crate::input::ServerInfo;
 use crate::node_table::NodeTable;
+
+/// The collect script names a node by this many digits of its ID where it lists offsets.
+pub(crate) const ID_START: usize = 16;
 
 /// The command or file that a view comes from.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -50,6 +54,8 @@ pub(crate) struct RecordedView {
     pub(crate) asked_at: Option<(String, u16)>,
     /// The addresses at which the collect script reached two processes with this node's ID.
     pub(crate) twins: Option<[(String, u16); 2]>,
+    /// The shards of CLUSTER SHARDS: for each node the first [`ID_START`] digits of its ID, and its replication offset.
+    pub(crate) shards: Arc<Vec<Vec<(String, u64)>>>,
     /// The node's INFO, CLUSTER INFO and settings.
     pub(crate) info: ServerInfo,
 }

@@ -3,28 +3,32 @@
 use rcsim_protocol::SlotSet;
 
 use super::Adviser;
+use super::steps::StepText;
 use crate::view::Source;
 use crate::words::slots_text;
 
 const GUARD: &str = "Continue only if the last command prints just 0";
+const REFUSALS: &str = "Otherwise remove the cause that MIGRATE has printed, and repeat the step. If the nodes have a \
+                        password, add AUTH and the password (or AUTH2, user and password) after 60000. OOM, MISCONF or \
+                        NOREPLICAS: one of the two nodes refuses writes, and doctor says why.";
 
 impl Adviser<'_> {
-    pub(super) fn drain(self, source: usize, target: usize, slots: &SlotSet) -> String {
-        let (from, to) = (self.0.name(source), self.0.name(target));
-        format!(
-            "{}Make sure that no reshard is still running. Then move the remaining keys of {} from {from} to {to}{} \
-             {GUARD}: `--cluster fix` can delete keys that are left. {} BUSYKEY: both nodes have the key, and clients \
-             see the one on {from}; add REPLACE after 60000 to overwrite the one on {to}. To go back instead, run doctor \
-             again, and take the repair that undoes the migration.",
+    pub(super) fn drain(self, source: usize, target: usize, slots: &SlotSet) -> StepText {
+        let text = format!(
+            "{}Make sure that no reshard is still running. Then move the remaining keys of {} from {} to {}.{} {GUARD}: \
+             `--cluster fix` can delete keys that are left.",
             self.guessed_target(source, target, slots).unwrap_or_default(),
             slots_text(slots),
-            self.preconditions(target),
-            self.refusals(source, target),
-        )
+            self.0.name(source),
+            self.0.name(target),
+            self.room(target),
+        );
+        let busy = "BUSYKEY: both nodes have the key, and clients see the sender's; add REPLACE after 60000 to overwrite \
+                    the receiver's. To go back instead, run doctor again, and take the repair that undoes the migration.";
+        StepText { text, advice: vec![REFUSALS, busy] }
     }
 
-    pub(super) fn return_keys(self, holder: usize, owner: usize, slots: &SlotSet, undoes: bool) -> String {
-        let (from, to) = (self.0.name(holder), self.0.name(owner));
+    pub(super) fn return_keys(self, holder: usize, owner: usize, slots: &SlotSet, undoes: bool) -> StepText {
         let mut marks = self.0.open_slots.iter().filter(|mark| slots.contains(mark.slot));
         let is_search = undoes && marks.any(|mark| self.0.targets_of(mark).len() > 1);
         let (before, instead) = match undoes {
@@ -41,16 +45,22 @@ impl Adviser<'_> {
                 "To give up instead, do the next step all the same: the keys that are left stay where they were.",
             ),
         };
-        format!(
-            "{}{}{before} Move the keys of {} from {from} to their owner {to}{} {GUARD}. {} BUSYKEY: both nodes have the \
-             key, and clients see the one on {to}; to drop the one on {from}, send it ASKING and DEL over one \
-             connection, or add REPLACE after 60000, which destroys what clients have written to it on {to}. {instead}",
-            self.guessed_target(owner, holder, slots).filter(|_| !is_search).unwrap_or_default(),
+        let text = format!(
+            "{}{}{before} Move the keys of {} from {} to their owner {}.{} {GUARD}.",
+            if is_search {
+                String::new()
+            } else {
+                self.guessed_target(owner, holder, slots).unwrap_or_default()
+            },
             if is_search { self.search(holder) } else { String::new() },
             slots_text(slots),
-            self.preconditions(owner),
-            self.refusals(holder, owner),
-        )
+            self.0.name(holder),
+            self.0.name(owner),
+            self.room(owner),
+        );
+        let busy = "BUSYKEY: both nodes have the key, and clients see the owner's; to drop the sender's, send it ASKING and \
+                    DEL over one connection, or add REPLACE after 60000, which destroys what clients have written to it.";
+        StepText { text, advice: vec![REFUSALS, busy, instead] }
     }
 
     fn search(self, holder: usize) -> String {
@@ -64,24 +74,14 @@ impl Adviser<'_> {
         )
     }
 
-    fn preconditions(self, receiver: usize) -> String {
-        let password = "; if the nodes have a password, add AUTH and the password (or AUTH2, user and password) after 60000.";
+    fn room(self, receiver: usize) -> String {
         match self.0.info(receiver).and_then(|info| info.field("maxmemory")) {
-            Some(_) => password.to_owned(),
+            Some(_) => String::new(),
             None => format!(
-                "{password} If {} has a maxmemory, it must have room for them, or it may evict other keys.",
+                " If {} has a maxmemory, it must have room for them, or it may evict other keys.",
                 self.0.name(receiver)
             ),
         }
-    }
-
-    fn refusals(self, sender: usize, receiver: usize) -> String {
-        format!(
-            "Otherwise remove the cause that MIGRATE has printed, and repeat this step. OOM, MISCONF or NOREPLICAS: {} \
-             or {} refuses writes, and doctor says why.",
-            self.0.name(receiver),
-            self.0.name(sender)
-        )
     }
 
     /// A warning if the input does not name the target of a migration: a check lists only the nodes that have a mark.

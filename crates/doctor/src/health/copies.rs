@@ -1,6 +1,8 @@
-//! Replicas that receive no writes, and keys that no client can reach.
+//! Replicas that receive no writes or have open slots of their own, and keys that no client can reach.
 
+use rcsim_protocol::nodes_conf::SavedNode;
 use rcsim_protocol::phrases::counted;
+use rcsim_protocol::{NodeId, Slot, SlotSet};
 use rcsim_report::shell::posix;
 
 use super::addresses::stale_master_address;
@@ -9,6 +11,8 @@ use crate::advice::{COPY_BACK, Instruction, Purpose};
 use crate::cluster_state::ClusterState;
 use crate::commands::Commands;
 use crate::input::{ServerInfo, Silence};
+use crate::step::Step;
+use crate::words::{joined, slots_text};
 
 /// Marks each foreign slot that has keys as importing, because only then does the server count them (DV-120).
 const FIND_HIDDEN_KEYS: &str = "local found = {} for slot = 0, 16383 do \
@@ -107,6 +111,7 @@ fn choice_of_copy(state: &ClusterState, replica: usize, master: usize) -> Instru
 
 /// Without those that a broken network or a master without slots explains.
 pub(super) fn broken_links(state: &ClusterState) -> Vec<Fault> {
+    let mut unlinked = Vec::new();
     let of_replica = |(replica, info): (usize, &ServerInfo)| {
         if let Some(fault) = stale_master_address(state, replica) {
             return Some(fault);
@@ -118,6 +123,7 @@ pub(super) fn broken_links(state: &ClusterState) -> Vec<Fault> {
         if !is_heard || state.nodes[master].is_replica {
             return None;
         }
+        unlinked.push(replica);
         let (name, master) = (state.name(replica), state.name(master));
         let text = match info.number("master_sync_in_progress") {
             Some(1) => format!(
@@ -125,15 +131,63 @@ pub(super) fn broken_links(state: &ClusterState) -> Vec<Fault> {
             ),
             _ => format!("the replication link of {name} is down: it gets no writes from {master}"),
         };
-        let remedy = format!(
-            "If the link of {name} stays down, its log and that of {master} have the cause: usually masterauth, a closed \
-             client port, a snapshot that it cannot store or load, or full syncs that repl-timeout or \
-             client-output-buffer-limit cut off. Do not promote {name} or restart {master} before the link is up."
-        );
-        let command = Commands(state).at(replica, "INFO replication | grep master_link");
-        Some(Fault { text, remedy: vec![Instruction::with_command(remedy, command)] })
+        Some(Fault { text, remedy: Vec::new() })
     };
-    infos(state).filter_map(of_replica).collect()
+    let mut faults: Vec<Fault> = infos(state).filter_map(of_replica).collect();
+    if let Some(first) = faults.iter_mut().find(|fault| fault.remedy.is_empty()) {
+        let remedy = format!(
+            "If the link of {} stays down, the logs of the replica and its master have the cause: usually masterauth, a \
+             closed client port, a snapshot that it cannot store or load, or full syncs that repl-timeout or \
+             client-output-buffer-limit cut off. Do not promote the replica or restart its master before the link is up.",
+            joined(&unlinked.iter().map(|node| state.name(*node).to_owned()).collect::<Vec<_>>(), "or")
+        );
+        let commands =
+            unlinked.iter().map(|node| Commands(state).at(*node, "INFO replication | grep master_link"));
+        first.remedy.push(Instruction::with_commands(remedy, commands.collect()));
+    }
+    faults
+}
+
+/// A replica of Valkey mirrors the open slots of its master (DV-12), and keeps its own marks when it is promoted.
+pub(super) fn replica_marks(state: &ClusterState) -> Vec<Fault> {
+    let of_replica = |replica: usize| {
+        let master = state.index_of(state.nodes[replica].master?)?;
+        let own = state.view_of(replica)?.me()?;
+        let its = state.view_of(master)?.me()?;
+        let kinds =
+            [("importing", &own.importing, &its.importing), ("migrating", &own.migrating, &its.migrating)];
+        let mut all = SlotSet::empty();
+        let mut parts = Vec::new();
+        for (word, own, its) in kinds {
+            let slots = marked_slots(own).without(&marked_slots(its));
+            parts.extend((!slots.is_empty()).then(|| format!("{} as {word}", slots_text(&slots))));
+            all = all.union(&slots);
+        }
+        let (name, of_master) = (state.name(replica), state.name(master));
+        let text = format!(
+            "the replica {name} marks {}, and its master {of_master} does not. After a failover, that slot would be open",
+            joined(&parts, "and")
+        );
+        let remedy = format!(
+            "Unless a reshard is running, close the slot on {of_master}, which passes the command on to {name}. If the \
+             mark stays, do not promote {name}."
+        );
+        let closing = all.without(&marked_slots(&its.importing)).without(&marked_slots(&its.migrating));
+        let mut commands = Vec::new();
+        if !closing.is_empty() {
+            commands = Commands(state).of_step(&Step::Close { holder: master, slots: closing });
+        }
+        commands.push(Commands(state).at(replica, "CLUSTER NODES | grep myself"));
+        (!all.is_empty()).then(|| Fault { text, remedy: vec![Instruction::with_commands(remedy, commands)] })
+    };
+    let has_marks = |line: &SavedNode| !line.importing.is_empty() || !line.migrating.is_empty();
+    let marking = (0..state.nodes.len())
+        .filter(|node| state.view_of(*node).and_then(|it| it.me()).is_some_and(has_marks));
+    marking.filter_map(of_replica).collect()
+}
+
+fn marked_slots(marks: &[(Slot, NodeId)]) -> SlotSet {
+    marks.iter().map(|(slot, _)| *slot).collect()
 }
 
 /// Keys outside a master's slots whose slots are unknown. Where they are known, a simulated repair moves them.

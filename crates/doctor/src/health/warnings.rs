@@ -14,8 +14,6 @@ use crate::input::ServerInfo;
 use crate::words::listed;
 
 const NEARLY_FULL_PERCENT: u64 = 90;
-/// Fewer keys than this differ much by chance.
-const FEWEST_COMPARED: u64 = 200;
 /// The default of `min-replicas-max-lag`.
 const LONG_LAG_S: u64 = 10;
 /// The fields of INFO that count refusals and losses since the start, with what they count.
@@ -96,7 +94,6 @@ pub(crate) fn warnings(state: &ClusterState) -> Vec<String> {
         sentences.extend((!nodes.is_empty()).then(|| format!("on {}, {text}", state.names(&nodes))));
     }
     sentences.extend(infos(state).filter_map(|(node, info)| short_replica(state, node, info)));
-    sentences.extend(lost_data(state));
     for (field, what) in COUNTERS {
         let count = |(node, info): (usize, &ServerInfo)| {
             Some(format!("{} on {}", info.number(field).filter(|count| *count > 0)?, state.name(node)))
@@ -131,35 +128,6 @@ fn short_replica(state: &ClusterState, replica: usize, info: &ServerInfo) -> Opt
             state.name(master)
         )
     })
-}
-
-/// The masters that may have lost data, and the one that they are compared with. Keys spread evenly over the slots, unless
-/// hash tags gather them. Most shards may have lost theirs, so the measure is the master with the most keys.
-pub(crate) fn sparse_masters(state: &ClusterState) -> Option<(Vec<usize>, usize)> {
-    let mut masters = state.masters();
-    let fullest = *masters.iter().max_by_key(|node| state.keys(**node))?;
-    let most = state.keys(fullest).filter(|keys| *keys >= FEWEST_COMPARED)?;
-    let slots = |node: usize| u64::from(state.nodes[node].slots.len());
-    masters.retain(|node| {
-        let expected = most.saturating_mul(slots(*node)) / slots(fullest);
-        expected >= FEWEST_COMPARED && state.keys(*node).is_some_and(|keys| keys < expected / 3)
-    });
-    (!masters.is_empty()).then_some((masters, fullest))
-}
-
-fn lost_data(state: &ClusterState) -> Option<String> {
-    let (sparse, fullest) = sparse_masters(state)?;
-    let count = |node: &usize| {
-        format!("{} has {}", state.name(*node), counted(state.keys(*node).unwrap_or(0) as usize, "key"))
-    };
-    Some(format!(
-        "{}, but {}, over three times as many for each slot. Unless hash tags explain that, {} may have lost data: copy \
-         the data files of every node in {} now, before a save or a sync replaces them",
-        listed(&sparse.iter().map(count).collect::<Vec<_>>()),
-        count(&fullest),
-        state.names(&sparse),
-        agreeing(sparse.len(), "that shard", "these shards"),
-    ))
 }
 
 /// Differences that are no fault yet, because the masters agree or the setting refuses no write.

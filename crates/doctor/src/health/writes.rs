@@ -1,6 +1,6 @@
 //! Why a master refuses writes although it serves its slots.
 
-use rcsim_protocol::phrases::counted;
+use rcsim_protocol::phrases::{agreeing, counted};
 
 use super::{Fault, infos};
 use crate::advice::Instruction;
@@ -95,34 +95,62 @@ fn is_full(info: &ServerInfo) -> bool {
         .is_some_and(|it| it.reaches(FULL_PERCENT) && (!it.may_evict || (is_volatile && has_no_ttl)))
 }
 
+/// Nodes that need the same remedy get it once, with the fault of the first of them.
 pub(super) fn faults(state: &ClusterState) -> Vec<Fault> {
     let mut faults = Vec::new();
+    let mut groups: Vec<Alike<'_>> = Vec::new();
     for (node, info) in infos(state) {
-        let subject = Subject { name: state.name(node), info, commands: Some((Commands(state), node)) };
-        faults.extend(subject.faults(state.nodes[node].is_replica));
+        let subject = Subject { name: state.name(node), info };
+        for (reason, refuses) in subject.reasons(state.nodes[node].is_replica) {
+            match groups.iter_mut().find(|group| group.reason == reason && group.subject.is_like(subject)) {
+                Some(group) => group.nodes.push(node),
+                None => groups.push(Alike { reason, subject, fault: faults.len(), nodes: vec![node] }),
+            }
+            faults.push(Fault { text: subject.text(reason, refuses), remedy: Vec::new() });
+        }
+    }
+    for Alike { reason, subject, fault, nodes } in groups {
+        let name = agreeing(nodes.len(), "", "each of ").to_owned() + &state.names(&nodes);
+        let at_each = |command: &str| nodes.iter().map(|node| Commands(state).at(*node, command)).collect();
+        faults[fault].remedy = Subject { name: &name, ..subject }.remedy(reason, &at_each);
     }
     for info in &state.loose_infos {
-        let subject = Subject { name: "a node whose INFO is in the input", info, commands: None };
-        faults.extend(subject.faults(info.is_master == Some(false)));
+        let subject = Subject { name: "a node whose INFO is in the input", info };
+        for (reason, refuses) in subject.reasons(info.is_master == Some(false)) {
+            faults.push(Fault {
+                text: subject.text(reason, refuses),
+                remedy: subject.remedy(reason, &|_| Vec::new()),
+            });
+        }
     }
     faults
+}
+
+/// The nodes that need one remedy.
+struct Alike<'a> {
+    reason: Refusal,
+    /// The first of them, and the index of its fault.
+    subject: Subject<'a>,
+    fault: usize,
+    nodes: Vec<usize>,
 }
 
 /// The first reason for which a master refuses writes.
 pub(super) fn refusal_text(state: &ClusterState, master: usize) -> Option<String> {
     let info = state.info(master)?;
-    Some(Subject { name: state.name(master), info, commands: None }.text(*refusals(info).first()?, true))
+    Some(Subject { name: state.name(master), info }.text(*refusals(info).first()?, true))
 }
 
 /// A node, or an INFO reply whose node is unknown.
+#[derive(Clone, Copy)]
 struct Subject<'a> {
     name: &'a str,
     info: &'a ServerInfo,
-    commands: Option<(Commands<'a>, usize)>,
 }
 
 impl Subject<'_> {
-    fn faults(&self, is_replica: bool) -> Vec<Fault> {
+    /// Its troubles, each with whether it makes the node refuse writes.
+    fn reasons(&self, is_replica: bool) -> Vec<(Refusal, bool)> {
         let refusals = refusals(self.info);
         let is_of_disk = |it: &Refusal| matches!(it, Refusal::FailedAppend | Refusal::Loading);
         let present = refusals.into_iter().filter(|it| !is_replica || is_of_disk(it));
@@ -133,9 +161,13 @@ impl Subject<'_> {
         {
             reasons.insert(0, (Refusal::FailedSave, false));
         }
-        let fault =
-            |(reason, refuses)| Fault { text: self.text(reason, refuses), remedy: self.remedy(reason) };
-        reasons.into_iter().map(fault).collect()
+        reasons
+    }
+
+    /// Whether the same trouble has the same remedy on both.
+    fn is_like(&self, other: Subject<'_>) -> bool {
+        self.has_large_buffers() == other.has_large_buffers()
+            && self.is_shutting_down() == other.is_shutting_down()
     }
 
     fn has_large_buffers(&self) -> bool {
@@ -198,12 +230,11 @@ impl Subject<'_> {
         }
     }
 
-    fn remedy(&self, reason: Refusal) -> Vec<Instruction> {
+    /// `at_each` gives the lines that send a command to the nodes.
+    fn remedy(&self, reason: Refusal, at_each: &dyn Fn(&str) -> Vec<String>) -> Vec<Instruction> {
         let name = self.name;
         let step = |text: String, commands: &[&str]| {
-            let lines =
-                self.commands.iter().flat_map(|(at, node)| commands.iter().map(|it| at.at(*node, it)));
-            Instruction::with_commands(text, lines.collect())
+            Instruction::with_commands(text, commands.iter().flat_map(|command| at_each(command)).collect())
         };
         let no_restart = || {
             let text = format!(

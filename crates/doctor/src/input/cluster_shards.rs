@@ -1,12 +1,13 @@
 //! Reads `CLUSTER SHARDS` in the forms that redis-cli prints: nested lists, maps, raw lines and JSON.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use rcsim_protocol::nodes_conf::SavedNode;
 use rcsim_protocol::{Epoch, NodeFlags, NodeId, SLOT_COUNT, SlotSet};
 
 use super::text::{Line, id, slot_range};
-use crate::view::{RecordedView, Source, summary_line};
+use crate::view::{ID_START, RecordedView, Source, summary_line};
 
 /// The names of the fields of shards and nodes. They tell a name from a value, because the raw form drops empty values.
 const NAMES: [&str; 12] = [
@@ -93,8 +94,10 @@ fn add_shard(shard: &Shard<'_>, view: &mut RecordedView, listed: &mut BTreeSet<N
     // The replies of several nodes may follow each other.
     if nodes.iter().any(|node| listed.contains(&node.id)) {
         view.nodes.clear();
+        Arc::make_mut(&mut view.shards).clear();
         listed.clear();
     }
+    Arc::make_mut(&mut view.shards).push(shard.nodes.iter().filter_map(offset).collect());
     listed.extend(nodes.iter().map(|node| node.id));
     // After a failover the shard also lists its failed old master.
     let masters = nodes.iter_mut().filter(|node| node.flags.any(NodeFlags::MASTER));
@@ -110,6 +113,19 @@ fn add_shard(shard: &Shard<'_>, view: &mut RecordedView, listed: &mut BTreeSet<N
         (replica.master, replica.config_epoch) = (master, view.current_epoch);
     }
     view.nodes.extend(nodes);
+}
+
+fn offset(fields: &BTreeMap<&str, &str>) -> Option<(String, u64)> {
+    Some((fields.get("id")?.get(..ID_START)?.to_owned(), fields.get("replication-offset")?.parse().ok()?))
+}
+
+/// The shards in the line to which the collect script has cut CLUSTER SHARDS down: `;id=offset,id=offset,;…`.
+pub(super) fn collected_offsets(line: &str) -> Vec<Vec<(String, u64)>> {
+    let node = |pair: &str| {
+        let (id, offset) = pair.split_once('=')?;
+        Some((id.to_owned(), offset.parse().ok()?))
+    };
+    line.split(';').map(|shard| shard.split(',').filter_map(node).collect()).collect()
 }
 
 /// `None` for the id of the shard itself, which has no role.

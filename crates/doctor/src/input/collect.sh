@@ -11,33 +11,67 @@ set -f
 limit=
 if command -v timeout >/dev/null; then limit='timeout 10'; fi
 settings='CONFIG GET save stop-writes-on-bgsave-error min-replicas-to-write replica-ignore-maxmemory import-mode
-  proto-max-bulk-len client-query-buffer-limit'
+  proto-max-bulk-len client-query-buffer-limit repl-diskless-load'
 
 # Writes nothing. But without the flag no-writes, a node refuses or delays this script whenever it would a write.
 # The word of its reply must not be in its text, which the error for an unknown command quotes.
 write_test='#!lua
 return string.lower("ACCEPTED")'
 
-# Counts a node's keys in slots that its shard neither owns nor imports, in all databases. It is a script so that no write
-# comes between the counts; it blocks the node for some milliseconds for each database that has keys.
-count_keys='local own, foreign, slots = {}, 0, {}
+# Counts a node's keys in slots that its shard neither owns nor imports, in all databases, and finds the longest runs of
+# its own slots without keys. It is a script so that no write comes between the counts; it blocks the node for some
+# milliseconds for each database that has keys.
+count_keys='local own, filled, foreign, slots = {}, {}, 0, {}
 local nodes = "\n" .. redis.call("CLUSTER", "NODES")
 local master = nodes:match("myself,slave%S* (%x+)") or nodes:match("\n(%x+) %S+ myself")
 local line = nodes:match("\n" .. master .. string.rep(" %S+", 7) .. "([^\n]*)")
 for word in line:gmatch("%S+") do
   local first = word:match("^%d+") or word:match("^%[(%d+)%-<")
-  if first then for slot = tonumber(first), tonumber(word:match("^%d+%-(%d+)") or first) do own[slot] = true end end
+  if first then
+    for slot = tonumber(first), tonumber(word:match("^%d+%-(%d+)") or first) do
+      own[slot] = own[slot] or (word:match("^%d") and "owned" or "imported")
+    end
+  end
 end
 for db, keys in redis.call("INFO", "keyspace"):gmatch("db(%d+):keys=(%d+)") do
   redis.call("SELECT", db)
-  for slot in pairs(own) do keys = keys - redis.call("CLUSTER", "COUNTKEYSINSLOT", slot) end
+  for slot in pairs(own) do
+    local count = redis.call("CLUSTER", "COUNTKEYSINSLOT", slot)
+    keys = keys - count
+    if count ~= 0 then filled[slot] = true end
+  end
   foreign = foreign + keys
   for slot = 0, tonumber(keys) == 0 and -1 or 16383 do
     local count = own[slot] and 0 or redis.call("CLUSTER", "COUNTKEYSINSLOT", slot)
     if count ~= 0 then table.insert(slots, slot .. "=" .. count) end
   end
 end
-return "\nrcsim_foreign_keys:" .. foreign .. "\nrcsim_foreign_slots:" .. table.concat(slots, ",") .. "\n"'
+local used, runs, first, last, length = 0, {}, 0, 0, 0
+for slot = 0, 16384 do
+  if own[slot] == "owned" and not filled[slot] then
+    first, last, length = length == 0 and slot or first, slot, length + 1
+  elseif own[slot] == "owned" or slot == 16384 then
+    used = used + (filled[slot] and 1 or 0)
+    if length > (runs[16] and runs[16][1] or 0) then
+      local place = 1
+      while runs[place] and runs[place][1] >= length do place = place + 1 end
+      table.insert(runs, place, {length, first .. "-" .. last})
+      runs[17] = nil
+    end
+    length = 0
+  end
+end
+for place, run in ipairs(runs) do runs[place] = run[2] end
+return "\nrcsim_foreign_keys:" .. foreign .. "\nrcsim_foreign_slots:" .. table.concat(slots, ",")
+  .. "\nrcsim_filled_slots:" .. used .. "\nrcsim_empty_slots:" .. table.concat(runs, ",") .. "\n"'
+
+# Puts CLUSTER SHARDS on one line: for each shard, the start of each node ID with the last offset heard from that node.
+# shellcheck disable=SC2016 # a program of awk
+list_offsets='$0 == "nodes" { list = list ";" }
+  name == "id" { id = substr($0, 1, 16) }
+  name == "replication-offset" { list = list id "=" $0 "," }
+  { name = $0 }
+  END { print "rcsim_offsets:" list }'
 
 # Whether the node has less room than the scripts above take at their first run, and would evict keys for them.
 # shellcheck disable=SC2016 # a program of awk
@@ -68,6 +102,8 @@ ask_node() {
   ask "$@" $settings || return 0
   case $table in *myself*) ;; *) return 0 ;; esac
   ask "$@" ACL LIST | sed 's/ #[0-9a-f]*//g'
+  ask "$@" INFO commandstats | grep -e '^cmdstat_flush' -e '^cmdstat_cluster.failover'
+  case $table in *,fail* | *disconnected*) ask "$@" CLUSTER SHARDS | tr -d '\r' | awk "$list_offsets" ;; esac
   case $info in *master_link_status:up*) return 0 ;; esac
   ask "$@" EVAL_RO "$count_keys" 0
   case $table in *myself,master*) ;; *) return 0 ;; esac

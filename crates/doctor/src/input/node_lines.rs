@@ -10,7 +10,7 @@ use super::PasteError;
 use super::text::{Line, id, slot_range};
 
 /// The number of fields before the slots.
-const FIELDS: usize = 8;
+pub(super) const FIELDS: usize = 8;
 /// These fields are spread over at most this many more lines.
 const MOST_BREAKS: usize = 4;
 /// Terminals are at least this wide. Shorter lines were broken between words.
@@ -160,7 +160,7 @@ fn bare_words(text: &str) -> impl Iterator<Item = &str> {
 }
 
 /// Whether the words begin with the fields of a node.
-fn is_whole(words: &[&str]) -> bool {
+pub(super) fn is_whole(words: &[&str]) -> bool {
     let [own, address, flags, master, ping, pong, epoch, link, ..] = words else { return false };
     let is_number = |word: &&str| word.bytes().all(|byte| byte.is_ascii_digit());
     id(own).is_some()

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use rcsim_protocol::nodes_conf::SavedNode;
-use rcsim_protocol::{Epoch, Gather, NodeFlags, ServerFamily, SharedSort, Slot, Version};
+use rcsim_protocol::{Epoch, Gather, NodeFlags, ServerFamily, SharedSort, Slot, SlotSet, Version};
 
-use super::text::Line;
+use super::text::{Line, slot_range};
 
 /// The settings that decide about failovers and outages, and that all simulated versions have.
 const SETTINGS: [&str; 5] = [
@@ -18,8 +18,9 @@ const SETTINGS: [&str; 5] = [
 ];
 
 /// The settings that only the checks of a node's health need.
-const HEALTH_SETTINGS: [&str; 10] = [
+const HEALTH_SETTINGS: [&str; 11] = [
     "save",
+    "repl-diskless-load",
     "stop-writes-on-bgsave-error",
     "min-replicas-to-write",
     "replica-ignore-maxmemory",
@@ -30,6 +31,8 @@ const HEALTH_SETTINGS: [&str; 10] = [
     "cluster-preferred-endpoint-type",
     "cluster-announce-hostname",
 ];
+/// The collect script prints no more runs of empty slots than this.
+const MOST_EMPTY_RUNS: usize = 16;
 /// A node's replies have each of these fields once.
 const SINGLE_FIELDS: [&str; 6] =
     ["role", "cluster_state", "db0", "redis_version", "used_memory", "rdb_last_bgsave_status"];
@@ -128,6 +131,29 @@ impl ServerInfo {
         value.strip_prefix("count=").unwrap_or(value).parse().ok()
     }
 
+    /// The time at which its process started, in Unix ms. It may be up to a second too late.
+    pub(crate) fn started_ms(&self) -> Option<i64> {
+        let uptime_ms = i64::try_from(self.number("uptime_in_seconds")?).ok()?.checked_mul(1_000)?;
+        self.now_ms?.checked_sub(uptime_ms)
+    }
+
+    /// The number of times that the node has run a command without an error, by INFO commandstats.
+    pub(crate) fn successful_calls(&self, command: &str) -> u64 {
+        let line = self.field(&format!("cmdstat_{command}")).unwrap_or_default();
+        let count =
+            |name: &str| line.split(',').find_map(|pair| pair.strip_prefix(name)?.parse::<u64>().ok());
+        count("calls=").unwrap_or(0).saturating_sub(count("failed_calls=").unwrap_or(0))
+    }
+
+    /// The longest ranges in which none of the node's own slots has a key. They may include slots of other masters.
+    pub(crate) fn empty_runs(&self) -> impl Iterator<Item = SlotSet> {
+        self.field("rcsim_empty_slots")
+            .unwrap_or_default()
+            .split(',')
+            .take(MOST_EMPTY_RUNS)
+            .filter_map(slot_range)
+    }
+
     /// The release, such as `7.0.15`.
     pub(crate) fn release(&self) -> Option<&str> {
         self.field("valkey_version").or(self.field("redis_version"))
@@ -165,7 +191,12 @@ impl ServerInfo {
 
 /// The parts of a line such as `role:master`.
 fn name_and_value(text: &str) -> Option<(&str, &str)> {
-    let is_name = |name: &str| name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
+    let is_name = |name: &str| {
+        // These counters are named after messages and subcommands, such as `auth-req` and `cluster|failover`.
+        name.starts_with("cluster_stats_")
+            || name.starts_with("cmdstat_")
+            || name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_')
+    };
     text.split_once(':').filter(|(name, value)| is_name(name) && !value.starts_with(' '))
 }
 

@@ -6,7 +6,7 @@ use anstream::adapter::strip_str;
 use rcsim_protocol::{NodeId, Slot, SlotSet};
 
 /// The length of a node id.
-const ID_LENGTH: usize = 40;
+pub(super) const ID_LENGTH: usize = 40;
 /// Escapes of HTML and Markdown that appear in pasted node lines, with their plain forms.
 const ESCAPES: [(&str, &str); 9] = [
     ("&gt;", ">"),

@@ -332,8 +332,11 @@ impl Operator {
 
 /// The part of a step that names the nodes to be started.
 fn started_nodes(instruction: &Instruction) -> &str {
-    let rest = instruction.text.split_once(". Start ").filter(|(number, _)| number.parse::<u32>().is_ok());
-    rest.and_then(|(_, rest)| rest.split_once(" again,")).map_or("", |(nodes, _)| nodes)
+    let is_step = instruction.text.split_once(". ").is_some_and(|(number, _)| number.parse::<u32>().is_ok());
+    match instruction.text.split_once(". Start ") {
+        Some((_, rest)) if is_step => rest.split_once(" again,").map_or("", |(nodes, _)| nodes),
+        _ => "",
+    }
 }
 
 pub(super) fn summarise(scores: &[Score]) -> Result<(), String> {

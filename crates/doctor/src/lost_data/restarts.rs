@@ -1,0 +1,218 @@
+//! Masters whose replicas had to copy them in full: the copy replaces whatever else these replicas had.
+//!
+//! A master that restarts before it is replaced serves what its files have. A replica that ran all the time continues
+//! under the snapshot's replication ID if it is not ahead of the snapshot, and otherwise drops its data.
+
+use rcsim_protocol::phrases::counted;
+use rcsim_scenario::Span;
+
+use super::history::{Origin, PING_BYTES, branch_offset, former_id, origin};
+use super::stopped_nodes::StoppedNodes;
+use super::{Finding, Place, Verdict};
+use crate::cluster_state::ClusterState;
+use crate::input::ServerInfo;
+use crate::words::about;
+
+/// Uptimes are whole seconds, so a replica is older than its master only if it started this much earlier.
+const OLDER_MS: i64 = 2_000;
+/// A change takes at least this many bytes of the replication stream: one more argument of a command.
+const CHANGE_BYTES: u64 = 6;
+
+pub(super) fn findings(state: &ClusterState, stopped: &StoppedNodes<'_>) -> Vec<Finding> {
+    let of_master = |master: usize| {
+        let info = state.info(master)?;
+        let finding = match origin(info) {
+            Origin::Founder => None,
+            Origin::Promoted => after_promotion(state, master, info, stopped),
+            Origin::Restarted => Restart { state, master, info }.finding(),
+        };
+        Some(Finding { master: Some(master), ..finding? })
+    };
+    state.masters().into_iter().filter_map(of_master).collect()
+}
+
+/// The old master's offset is gone once it has returned. If it was not ahead, it needed no full copy, unless it restarted.
+fn after_promotion(
+    state: &ClusterState,
+    master: usize,
+    info: &ServerInfo,
+    stopped: &StoppedNodes<'_>,
+) -> Option<Finding> {
+    let is_old_master_stopped = stopped.of_shard(master).iter().any(|node| !state.nodes[*node].is_replica);
+    if is_old_master_stopped {
+        return None;
+    }
+    let name = state.name(master);
+    let evidence = if info.number("sync_full") > Some(0) {
+        format!(
+            "{name} has replaced a master, and a node has copied it in full. Writes that only that node had are gone"
+        )
+    } else if info.number("sync_partial_ok") == Some(0) {
+        format!("{name} has replaced a master, and no node shows how far that master had come")
+    } else {
+        return None;
+    };
+    Some(Finding::new(Verdict::CannotTell, evidence))
+}
+
+/// A master that has started from its files.
+#[derive(Clone, Copy)]
+struct Restart<'a> {
+    state: &'a ClusterState,
+    master: usize,
+    info: &'a ServerInfo,
+}
+
+impl<'a> Restart<'a> {
+    fn finding(self) -> Option<Finding> {
+        let found = self.foreign_snapshot().or_else(|| self.under_replicas())?;
+        let mut copies = Vec::new();
+        for (replica, info) in self.witnesses() {
+            // Any other full sync overwrites the replica's dump.rdb.
+            let keeps_file = info.setting("repl-diskless-load").is_some_and(|value| value != "disabled");
+            if keeps_file && info.is_link_up == Some(true) && found.verdict >= Verdict::Possibly {
+                copies.push((Place::OldFiles, replica));
+            }
+        }
+        Some(Finding { copies, ..found })
+    }
+
+    /// The beginning of a sentence about the restart.
+    fn event(self) -> String {
+        let name = self.state.name(self.master);
+        match self.info.number("uptime_in_seconds") {
+            Some(seconds) => format!("{name} restarted as a master {} ago", age(seconds)),
+            None => format!("{name} has restarted as a master"),
+        }
+    }
+
+    fn loaded_keys(self) -> u64 {
+        self.info.number("rdb_last_load_keys_loaded").unwrap_or(0)
+    }
+
+    /// The replicas that ran before the master started.
+    fn witnesses(self) -> Vec<(usize, &'a ServerInfo)> {
+        let is_older = |info: &&ServerInfo| {
+            let starts = info.started_ms().zip(self.info.started_ms());
+            starts.is_some_and(|(own, its)| own.saturating_add(OLDER_MS) < its)
+        };
+        let replicas = self.state.running_replicas(self.master).into_iter();
+        replicas.filter_map(|replica| Some((replica, self.state.info(replica).filter(is_older)?))).collect()
+    }
+
+    /// The snapshot has the replication ID of another shard.
+    fn foreign_snapshot(self) -> Option<Finding> {
+        let id = former_id(self.info)?;
+        let has_written_it = |other: &usize| {
+            let Some(info) = self.state.info(*other) else { return false };
+            let has_id = info.field("master_replid") == Some(id)
+                || (origin(info) == Origin::Promoted && former_id(info) == Some(id));
+            has_id && self.state.nodes[*other].slots.is_disjoint(&self.state.nodes[self.master].slots)
+        };
+        let source = self.state.masters().into_iter().find(has_written_it)?;
+        let has_own_keys = self.info.number("rcsim_filled_slots") > Some(0);
+        let evidence = format!(
+            "{} from a snapshot with {} that has the replication ID of {}. The keys of its own slots were not in that \
+             shard's snapshot",
+            self.event(),
+            counted(self.loaded_keys() as usize, "key"),
+            self.state.name(source),
+        );
+        Some(Finding {
+            cause: Some(format!("{} has loaded the snapshot of another shard", self.state.name(self.master))),
+            is_rollback: true,
+            ..Finding::new(if has_own_keys { Verdict::Possibly } else { Verdict::Yes }, evidence)
+        })
+    }
+
+    fn under_replicas(self) -> Option<Finding> {
+        let mut linked = self.witnesses();
+        linked.retain(|(_, info)| info.is_link_up == Some(true));
+        let has_continued =
+            |info: &ServerInfo| former_id(info).is_some() && former_id(info) == former_id(self.info);
+        let Some(&(replica, info)) = linked.iter().find(|(_, info)| !has_continued(info)) else {
+            let name = |replica: usize| self.state.name(replica);
+            return Some(match linked.first() {
+                Some((replica, _)) => Finding::new(
+                    Verdict::NoSign,
+                    format!(
+                        "{}, and its replica {} was not ahead of its snapshot",
+                        self.event(),
+                        name(*replica)
+                    ),
+                ),
+                None => Finding::new(
+                    Verdict::CannotTell,
+                    format!("{}, and no replica shows whether its files had all writes", self.event()),
+                ),
+            });
+        };
+        let (verdict, sign) = self.sign_of_more(info);
+        let evidence = format!(
+            "{}{}, and its replica {}, which has run for {}, dropped its data for a full copy. {sign}",
+            self.event(),
+            match self.loaded_keys() {
+                keys if branch_offset(self.info).is_some() =>
+                    format!(" with {}", counted(keys as usize, "key")),
+                _ => String::new(),
+            },
+            self.state.name(replica),
+            age(info.number("uptime_in_seconds").unwrap_or(0)),
+        );
+        Some(Finding {
+            cause: Some(format!(
+                "{} has restarted, and its replica has copied its older data",
+                self.state.name(self.master)
+            )),
+            is_rollback: true,
+            ..Finding::new(verdict, evidence)
+        })
+    }
+
+    /// Whether a replica that had to copy the master had more than the master's files.
+    fn sign_of_more(self, replica: &ServerInfo) -> (Verdict, String) {
+        let surplus = self.surplus_of_changes(replica);
+        let is_from_snapshot =
+            branch_offset(self.info).is_some() && self.info.number("aof_enabled") != Some(1);
+        if let Some(changes) = surplus.filter(|changes| *changes > 0 && self.loaded_keys() == 0) {
+            let changes = counted(changes as usize, "change");
+            return (
+                Verdict::Possibly,
+                format!("It had received {changes} more than the master has made or loaded"),
+            );
+        }
+        // If it has seen one change for each key of the snapshot, only PINGs are likely to have put it ahead.
+        let is_accounted_for = surplus == Some(self.loaded_keys()) && replica.number("rdb_saves") == Some(0);
+        let is_refused =
+            self.info.number("sync_partial_err") > Some(0) && self.info.number("sync_partial_ok") == Some(0);
+        if is_from_snapshot && is_refused && !is_accounted_for {
+            return (
+                Verdict::Possibly,
+                "It was ahead of the snapshot, by writes unless the shard was idle".to_owned(),
+            );
+        }
+        (Verdict::CannotTell, "Nothing shows whether it had more".to_owned())
+    }
+
+    /// The number of changes that a replica has counted beyond its master's. Both count from their start or last save,
+    /// and a master also counts the commands that it replays from an AOF, but not the keys that it expires or evicts.
+    fn surplus_of_changes(self, replica: &ServerInfo) -> Option<u64> {
+        if self.info.number("rdb_saves") > Some(0) {
+            return None;
+        }
+        let later_bytes = replica.offset?.saturating_sub(self.info.number("master_repl_offset")?);
+        let counters = ["expired_keys", "expired_subkeys", "expired_fields", "evicted_keys"];
+        let uncounted =
+            counters.iter().filter_map(|name| self.info.number(name)).fold(0, u64::saturating_add);
+        let own = self.info.number("rdb_changes_since_last_save")?.saturating_add(uncounted);
+        // The replica may have been asked later than the master, and have received further writes or a PING.
+        let later = later_bytes.saturating_sub(PING_BYTES) / CHANGE_BYTES;
+        Some(replica.number("rdb_changes_since_last_save")?.saturating_sub(own.saturating_add(later)))
+    }
+}
+
+fn age(seconds: u64) -> String {
+    /// Ten years; longer times come from edited numbers.
+    const LONGEST_S: u64 = 10 * 365 * 86_400;
+    about(Span::from_secs(seconds.min(LONGEST_S)))
+}
