@@ -39,6 +39,7 @@ ruff format --config pyproject.toml --check . "${python_files[@]}"
 mypy
 mypy ../../scripts/{client-suites,redis-suite} \
   ../../scripts/{build_site,bugs-of-binaries,reader_cost,publish-crates,planted-bugs,measure-bulk,measure-programs,measure-search}.py
+mypy ../../scripts/doctor-incidents
 mypy ../../crates/client-suite/tests/reference
 mypy ../../crates/client-suite/adapters
 

@@ -148,6 +148,9 @@ def judge(answer: Json, truth: Json) -> dict[str, bool]:
         warned = set(ids_in(" ".join(dangers), answer))
         is_warned = warned >= set(truth["destroyed_on"]) and bool(dangers)
         results["an only copy was destroyed without DANGER"] = not is_warned
+        copying = [item["text"] for item in first_repair(answer) if item["text"].startswith("1. Copy the data files")]
+        is_saved = set(ids_in(" ".join(copying), answer)) >= set(truth["destroyed_on"]) and bool(copying)
+        results["an only copy was destroyed without a step that saves it"] = not is_saved
     if truth["revived"]:
         results["deleted keys came back without DANGER"] = not dangers
     if truth["kind"] == "clean_failover" and not truth["lost"]:

@@ -13,7 +13,6 @@ use crate::commands::Commands;
 use crate::hazards::{missing_facts, overruled_masters};
 use crate::health::{Refusal, needs_replicas, refusals};
 use crate::loss::Severity;
-use crate::lost_data::Verdict;
 use crate::repair::Repair;
 use crate::step::Step;
 use crate::words::joined;
@@ -95,8 +94,11 @@ impl Adviser<'_> {
         };
         let mut phrases: Vec<String> = repair.steps.iter().filter_map(phrase).collect();
         phrases.dedup();
-        if let endangered @ [_, ..] = &overwritten_copies(state, repair)[..] {
-            phrases.insert(0, format!("copy the files of {}", state.names(endangered)));
+        let copies = state.lost_data().stopped_copies();
+        let mut suspect = saved_files(state, repair);
+        suspect.retain(|node| copies.contains(node));
+        if !suspect.is_empty() {
+            phrases.insert(0, format!("copy the files of {}", state.names(&suspect)));
         }
         match self.conditions(repair) {
             conditions if conditions.is_empty() => phrases.join(", "),
@@ -156,8 +158,12 @@ impl Adviser<'_> {
         let (state, commands) = (self.0, Commands(self.0));
         let owned = repair.losses.iter().filter(|loss| !loss.is_of_unowned_slots());
         let copies: BTreeSet<usize> = owned.flat_map(|loss| loss.copies.iter().copied()).gather();
-        let (running, missing): (Vec<usize>, Vec<usize>) =
+        let (running, mut missing): (Vec<usize>, Vec<usize>) =
             copies.into_iter().partition(|it| state.nodes[*it].runs());
+        let saved = saved_files(state, repair);
+        let needed: Vec<usize> =
+            repair.losses.iter().flat_map(|loss| loss.must_have_keys()).copied().collect();
+        missing.retain(|node| !saved.contains(node) || needed.contains(node));
         let mut checks = Vec::new();
         let mut check = |text: String, commands: Vec<String>| {
             checks.extend((!commands.is_empty()).then_some(Instruction {
@@ -226,9 +232,8 @@ impl Adviser<'_> {
                 state.names(unseen)
             )).marked(Purpose::Check));
         }
-        let endangered = overwritten_copies(state, repair);
         let mut resyncing = resyncing(state, repair);
-        resyncing.retain(|node| !endangered.contains(node));
+        resyncing.retain(|node| !saved.contains(node));
         if !resyncing.is_empty() {
             checks.push(Instruction::sentence(format!(
                 "Copy the data files of {} to a safe place first. A node that returns as a replica drops its data, on \
@@ -257,7 +262,7 @@ impl Adviser<'_> {
         }];
         let loses_nothing = repair.losses.is_empty() && repair.hazards.is_empty();
         let whose = if resyncing(state, repair).is_empty() { "" } else { " that the cluster has now" };
-        let further = if state.lost_data().verdict() >= Verdict::Possibly { "further " } else { "" };
+        let further = if state.lost_data().cause().is_some() { "further " } else { "" };
         let endangered = overwritten_copies(state, repair);
         if !endangered.is_empty() {
             parts.push(format!(
@@ -392,17 +397,39 @@ fn resyncing(state: &ClusterState, repair: &Repair) -> Vec<usize> {
     started(repair).filter(|node| state.nodes[*node].slots.is_empty() && !is_mentioned(node)).collect()
 }
 
-/// The nodes whose files may be the only copy of some data, and that may come back as replicas in this repair.
+/// The nodes that a repair starts, and that may come back as replicas.
+fn returning_as_replicas(state: &ClusterState, repair: &Repair) -> Vec<usize> {
+    let waits = repair.steps.iter().any(|step| matches!(step, Step::Wait(_)));
+    let is_replaced = |node: &usize| {
+        state.nodes[*node].slots.is_empty()
+            || is_overruled(state, repair, *node)
+            || (waits && !state.running_replicas(*node).is_empty())
+    };
+    started(repair).filter(is_replaced).collect()
+}
+
+/// Whether the repair promotes a replica of this master.
+fn is_overruled(state: &ClusterState, repair: &Repair, master: usize) -> bool {
+    promoted(repair).any(|heir| state.nodes[heir].master == Some(state.nodes[master].id))
+}
+
+/// Those of them whose files may be the only copy of some data. A failover that has to be forced is not taken to be clean.
 fn overwritten_copies(state: &ClusterState, repair: &Repair) -> Vec<usize> {
     let copies = state.lost_data().stopped_copies();
-    let waits = repair.steps.iter().any(|step| matches!(step, Step::Wait(_)));
-    let is_replaced = |node: usize| {
-        let known = &state.nodes[node];
-        known.slots.is_empty()
-            || waits
-            || promoted(repair).any(|heir| state.nodes[heir].master == Some(known.id))
-    };
-    started(repair).filter(|node| copies.contains(node) && is_replaced(*node)).collect()
+    let mut nodes = returning_as_replicas(state, repair);
+    nodes.retain(|node| {
+        let is_unverified = !state.nodes[*node].slots.is_empty() && state.last_report(*node).offset.is_none();
+        copies.contains(node) || is_unverified || is_overruled(state, repair, *node)
+    });
+    nodes
+}
+
+/// The nodes whose files the first step saves. Even after a clean failover, no offset shows a master's very last writes.
+fn saved_files(state: &ClusterState, repair: &Repair) -> Vec<usize> {
+    let endangered = overwritten_copies(state, repair);
+    let mut nodes = returning_as_replicas(state, repair);
+    nodes.retain(|node| endangered.contains(node) || !state.nodes[*node].is_replica);
+    nodes
 }
 
 fn promoted(repair: &Repair) -> impl Iterator<Item = usize> {

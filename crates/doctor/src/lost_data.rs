@@ -22,7 +22,7 @@ use rcsim_protocol::SharedSort;
 use rcsim_protocol::phrases::{agreeing, counted};
 
 use crate::cluster_state::ClusterState;
-use crate::input::ServerInfo;
+use crate::input::{ServerInfo, Silence};
 
 pub(crate) use history::{has_restarted, lacks_writes};
 pub(crate) use rescue::{copy_step, rescue};
@@ -76,7 +76,11 @@ impl Finding {
         for group in self.copies.chunk_by(|one, other| one.0 == other.0) {
             let nodes: Vec<usize> = group.iter().map(|(_, node)| *node).collect();
             let names = state.names(&nodes);
+            let is_frozen = nodes.iter().any(|node| state.nodes[*node].silence == Some(Silence::NoReply));
             text += &match group[0].0 {
+                Place::Files if is_frozen => {
+                    format!(". The memory or the files of {names} may still have {what}")
+                }
                 Place::Files => format!(". The files of {names} may still have {what}"),
                 Place::OldFiles => format!(". The files of {names} may have {what} until the next save"),
                 Place::Memory => format!(". The memory of {names} has {what}"),
@@ -195,7 +199,7 @@ fn missing_evidence(state: &ClusterState) -> Option<String> {
     let serving = state.select(|node| node.runs() && !node.is_outside && !node.slots.is_empty());
     let uncounted = lacking(serving, &|info| info.number("rcsim_filled_slots").is_some());
     let facts = if !without_info.is_empty() {
-        format!("the INFO of {}", state.names(&without_info))
+        format!("the uptime and replication ID of {}", state.names(&without_info))
     } else if !uncounted.is_empty() {
         format!("the empty slots of {}", state.names(&uncounted))
     } else {

@@ -75,7 +75,7 @@ pub(crate) fn first_step(state: &ClusterState, repair: &Repair) -> String {
     let has_empty_heir =
         |master: &usize| state.running_replicas(*master).iter().any(|it| state.keys(*it) == Some(0));
     let may_wait = repair.hazards.is_empty()
-        && !has(Purpose::RiskyStep)
+        && !state.lost_data().stopped_copies().iter().any(|node| !state.nodes[*node].slots.is_empty())
         && !repair.steps.iter().any(|step| matches!(step, Step::Backup(_)))
         && !state.missing_masters().iter().any(has_empty_heir);
     match repair.steps[..] {

@@ -166,9 +166,14 @@ fn the_json_of_doctor_has_every_sentence_and_command_of_its_text() {
         }
     }
     assert!(marks.contains("danger"), "{cluster}");
-    let text = rcsim_reading(NODES, &["doctor", "-", "--all"]).stdout;
+    let text = rcsim_reading(NODES, &["doctor", "-", "--all", "-v"]).stdout;
     let [summary, _nodes, sections] = Vec::from_iter(text.splitn(3, "\n\n"))[..] else { panic!("{text}") };
-    assert!(["down", "why", "first"].iter().all(|key| summary.contains(cluster[key].as_str().expect(key))));
+    let summary = Vec::from_iter(summary.split_whitespace()).join(" ");
+    assert!(
+        ["down", "why", "lost", "first"]
+            .iter()
+            .all(|key| summary.contains(cluster[key].as_str().expect(key)))
+    );
     let words = parts.iter().flat_map(|part| part.as_str().expect("a text").split_whitespace());
     assert_eq!(
         Vec::from_iter(words),

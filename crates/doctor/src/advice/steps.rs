@@ -4,7 +4,7 @@ use rcsim_protocol::SlotSet;
 use rcsim_protocol::phrases::agreeing;
 use rcsim_report::escape::in_line;
 
-use super::{Adviser, COPY_BACK, Instruction, Purpose, overwritten_copies};
+use super::{Adviser, COPY_BACK, Instruction, Purpose, overwritten_copies, saved_files};
 use crate::cluster_state::Status;
 use crate::commands::Commands;
 use crate::lost_data::copy_step;
@@ -28,9 +28,10 @@ impl Adviser<'_> {
     /// If a step overwrites files that may be the only copy of some data, the first step saves them.
     pub(super) fn steps(self, repair: &Repair) -> Vec<Instruction> {
         let endangered = overwritten_copies(self.0, repair);
+        let saved = saved_files(self.0, repair);
         let mut instructions = Vec::new();
-        if !endangered.is_empty() {
-            instructions.push(Instruction::sentence(format!("1. {}", copy_step(self.0, &endangered))));
+        if !saved.is_empty() {
+            instructions.push(Instruction::sentence(format!("1. {}", copy_step(self.0, &saved))));
         }
         let mut given: Vec<(&str, usize)> = Vec::new();
         let first = instructions.len() + 1;

@@ -38,7 +38,7 @@ impl<'a> Digits<'a> {
 pub(super) fn complete(lines: &mut [Line], known: &BTreeSet<NodeId>) -> BTreeMap<NodeId, String> {
     let mut shortened: Vec<(usize, String)> = Vec::new();
     for (index, line) in lines.iter().enumerate() {
-        shortened.extend(own_short_id(&line.text).map(|word| (index, word.to_owned())));
+        shortened.extend(short_id(&line.text).map(|word| (index, word.to_owned())));
     }
     let mut filled = BTreeMap::new();
     if shortened.is_empty() {
@@ -67,20 +67,24 @@ pub(super) fn complete(lines: &mut [Line], known: &BTreeSet<NodeId>) -> BTreeMap
     filled
 }
 
-/// The shortened ID with which a node's line begins.
-fn own_short_id(text: &str) -> Option<&str> {
-    let text = text.trim_start();
-    let is_id_whole =
-        text.as_bytes().get(ID_LENGTH) == Some(&b' ') && !text.as_bytes()[..ID_LENGTH].contains(&b' ');
-    if is_id_whole || !text.contains("connected") {
+/// The first shortened ID in a node's line: its own, or else its master's.
+fn short_id(text: &str) -> Option<&str> {
+    if !text.contains("connected") {
         return None;
     }
-    let own = text.split_whitespace().next().filter(|word| Digits::of(word).is_some())?;
+    let mut words = text.split_whitespace();
+    let own = words.next()?;
+    if own.len() == ID_LENGTH && !text.contains('…') && !text.contains("..") {
+        return None;
+    }
+    let short = [own, words.nth(2)?].into_iter().find(|word| Digits::of(word).is_some())?;
     let stand_in = "0".repeat(ID_LENGTH);
     let mut words: Vec<&str> = text.split_whitespace().take(FIELDS).collect();
-    words[0] = &stand_in;
-    *words.get_mut(3)? = "-";
-    is_whole(&words).then_some(own)
+    if short == own {
+        words[0] = &stand_in;
+    }
+    words[3] = "-";
+    is_whole(&words).then_some(short)
 }
 
 fn matches<'a>(digits: Digits<'a>, whole: &'a BTreeSet<String>) -> impl Iterator<Item = &'a String> {

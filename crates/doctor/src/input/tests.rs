@@ -172,7 +172,7 @@ fn collected_replies_belong_to_the_node_of_their_section() {
     assert_eq!(view.asked_at, Some(("10.0.0.9".to_owned(), 6379)));
     assert_eq!((info.version, info.keys, info.is_state_ok), (Some(Version::Valkey90), Some(12), Some(false)));
     assert_eq!(info.setting("cluster-node-timeout"), Some("5000"));
-    assert_eq!(found.notes, ["10.0.0.2:6379 refused the connection"]);
+    assert_eq!(Vec::from_iter(found.silences), [(("10.0.0.2".to_owned(), 6379), Silence::Refused)]);
     let of_another_node = format!("{ONE}role:slave\n# Keyspace\n");
     assert_eq!(read(&of_another_node)[0].info.keys, None);
 }
@@ -186,7 +186,7 @@ fn a_text_without_nodes_is_refused_with_what_it_is() {
         ("cluster_state:fail\ncluster_slots_assigned:16384", "this is CLUSTER INFO"),
         ("{ \"name\": \"x\" }", "no line describes a node"),
         ("=== rcsim node first\nBUSY Redis is busy", "another node to begin with: this one is busy"),
-        ("1111… 10.0.0.1:6379 master - 0 0 1 connected", "line 1 is not a whole line"),
+        ("11… 10.0.0.1:6379 master - 0 0 1 connected", "line 1 is not a whole line"),
     ] {
         assert!(error(text).contains(expected) && error(text).contains("CLUSTER NODES"), "{}", error(text));
     }

@@ -188,7 +188,7 @@ impl<'a> Restart<'a> {
         if is_from_snapshot && is_refused && !is_accounted_for {
             return (
                 Verdict::Possibly,
-                "It was ahead of the snapshot, by writes unless the shard was idle".to_owned(),
+                "It was ahead of the snapshot, so it had later writes unless the shard was idle".to_owned(),
             );
         }
         (Verdict::CannotTell, "Nothing shows whether it had more".to_owned())

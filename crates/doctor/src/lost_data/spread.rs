@@ -10,8 +10,8 @@ use crate::words::slots_text;
 
 /// Masters of an uneven cluster are only compared if at least this many keys are expected.
 const FEWEST_COMPARED: u64 = 200;
-/// A run of empty slots is suspect if its chance is below this. A cluster has some thousand runs.
-const SUSPECT_CHANCE: f64 = 1e-9;
+/// A run of empty slots is suspect if a smaller share of all clusters than this has so long a run by chance.
+const SUSPECT_CHANCE: f64 = 1e-4;
 /// With this many keys for each slot, no slot is empty by chance.
 const DENSE_KEYS: u64 = 30;
 /// More empty slots than this in so dense a cluster are likely to come from hash tags.
@@ -174,7 +174,8 @@ impl<'a> Spread<'a> {
         }
         let others = total.slots.saturating_sub(length.into());
         let chance_of_one = (others.saturating_sub(total.amount) + 1) as f64 / (others + 1) as f64;
-        (0..length).fold(1.0, |chance, _| chance * chance_of_one) < SUSPECT_CHANCE
+        // A run may begin after each filled slot.
+        (0..length).fold((total.amount + 1) as f64, |chance, _| chance * chance_of_one) < SUSPECT_CHANCE
     }
 
     /// Most shards may have lost their keys, so without a typical master the measure is the fullest.

@@ -226,11 +226,12 @@ fn a_replaced_master_is_started_or_forgotten_and_the_missing_replica_is_named() 
     let text = answer(&beside_two_masters(60, &["1 master,fail -", "4 master - 0-5460", WHOLE[4], WHOLE[5]]));
     let steps = [
         "n1 has no running replica",
-        "repair 1: bring back n6",
+        "repair 1: copy the files of n6, bring back n6",
+        "2. DANGER: as a replica, n6",
         "forget n6 (only if n6 is gone for good)",
         "n1 has no replica",
     ];
-    assert_says(&text, &steps, &["DANGER"]);
+    assert_says(&text, &steps, &["are lost"]);
 }
 
 #[test]

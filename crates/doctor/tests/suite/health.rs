@@ -165,8 +165,7 @@ fn slots_without_an_owner_are_not_left_to_fix_where_it_sees_only_one_database() 
 
 #[test]
 fn a_guard_says_how_to_go_on_or_back_and_a_full_target_makes_going_back_the_first_repair() {
-    let guard =
-        ["prints just 0", "repeat this step", "BUSYKEY", "To go back", "repair 2: undo the migration"];
+    let guard = ["prints just 0", "repeat the step", "BUSYKEY", "To go back", "repair 2: undo the migration"];
     assert_says(&collected(true, &[]), &guard, &[]);
     let steps = [
         "(OOM)",
@@ -281,7 +280,7 @@ fn a_frozen_master_is_not_to_be_restarted() {
 }
 
 /// The output of these commands and then the collect script, in a simulated cluster of three masters.
-fn collect_after(commands: &str) -> String {
+pub(crate) fn collect_after(commands: &str) -> String {
     let script = format!("{:?}", format!("{commands}\nset -- redis-cli -h n1\n{COLLECT_SCRIPT}"));
     let settings = r#"{"cluster-databases": "2", "enable-debug-command": "yes"}"#;
     let scenario = format!(
@@ -335,7 +334,7 @@ fn a_master_with_far_fewer_keys_than_the_others_may_have_lost_them() {
     let few = "db0:keys=100,expires=0\n";
     assert_says(
         &collected(false, &[(3, few), (6, few)]),
-        &["n3 has 100 keys", "n3 may have lost data: copy the data files"],
+        &["lost? possibly: n3 has 100 keys, about 899 fewer", "first copy every node's data files"],
         &[],
     );
 }
@@ -369,7 +368,7 @@ fn a_migration_goes_on_to_the_replica_that_has_replaced_its_target() {
     assert_says(
         &answer(&text),
         &["finish the migration", "MIGRATE 10.0.0.5"],
-        &["MIGRATE 10.0.0.2", "DANGER"],
+        &["MIGRATE 10.0.0.2", "DANGER: the keys"],
     );
 }
 
@@ -390,6 +389,20 @@ fn a_replica_is_saved_while_its_master_loads_and_is_promoted_only_with_keys_of_i
 fn buffers_that_fill_the_memory_are_blamed_instead_of_the_data() {
     let text = collected(false, &[(2, "maxmemory:1048576\nmem_clients_normal:900000\n")]);
     assert_says(&text, &["(OOM)", "buffers of clients", "CLIENT LIST"], &["delete keys"]);
+}
+
+#[test]
+fn an_open_slot_that_only_a_replica_has_is_a_fault_dv_12() {
+    let view = |me: u8, mark: &str| {
+        let mut rows = WHOLE.map(str::to_owned);
+        rows[usize::from(me) - 1] += mark;
+        table(me, 0, &rows.each_ref().map(String::as_str))
+    };
+    let mark = format!(" [7-<-{}]", id(1));
+    let parts =
+        ["why the replica n5 marks slot 7 as importing", "-h 10.0.0.2 -p 6379 CLUSTER SETSLOT 7 STABLE"];
+    assert_says(&answer(&(view(5, &mark) + &view(2, ""))), &parts, &["nothing is wrong"]);
+    assert_says(&answer(&(view(5, &mark) + &view(2, &mark))), &["slot 7 is open"], &["the replica n5"]);
 }
 
 #[test]

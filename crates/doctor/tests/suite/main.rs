@@ -3,6 +3,7 @@
 mod answers;
 mod health;
 mod imported;
+mod lost_data;
 mod regressions;
 mod single_view;
 mod summary;

@@ -30,7 +30,13 @@ fn a_migration_goes_on_with_the_new_master_of_its_target() {
 #[test]
 #[ignore = "slow"]
 fn keys_are_fetched_from_every_master_that_may_have_replaced_a_failed_target() {
-    let steps = ["repair 1: bring back n4, undo", &imports(5), &imports(3), &imports(2), "repair 2"];
+    let steps = [
+        "repair 1: copy the files of n4, bring back n4, undo",
+        &imports(5),
+        &imports(3),
+        &imports(2),
+        "repair 2",
+    ];
     assert_says(&after_failover(&["2 master,fail -"]), &steps, &["no key is lost", "--cluster fix"]);
 }
 
@@ -80,7 +86,7 @@ fn most_shards_may_have_lost_their_data() {
     };
     assert_says(
         &with(98),
-        &["why n1 and n2 may have lost data", "n2 has 98 keys, but n3 has 1000"],
+        &["lost? possibly: n1 has 98 keys", "possibly: n2 has 98 keys, about 902 fewer than n3"],
         &["no fault"],
     );
     assert_says(&with(400), &["no fault was found"], &["lost data"]);
