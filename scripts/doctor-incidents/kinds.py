@@ -248,4 +248,4 @@ HARMLESS = [
     lost_majority,
     reshard,
 ]
-KINDS: list[Callable[[Incident], None]] = HARMFUL + HARMLESS
+KINDS = HARMFUL + HARMLESS

@@ -419,9 +419,19 @@ fn overwritten_copies(state: &ClusterState, repair: &Repair) -> Vec<usize> {
     let mut nodes = returning_as_replicas(state, repair);
     nodes.retain(|node| {
         let is_unverified = !state.nodes[*node].slots.is_empty() && state.last_report(*node).offset.is_none();
-        copies.contains(node) || is_unverified || is_overruled(state, repair, *node)
+        copies.contains(node)
+            || is_unverified
+            || is_overruled(state, repair, *node)
+            || follows_stopped_master(state, repair, *node)
     });
     nodes
+}
+
+/// Whether a stopped replica will copy another node while its own master is down too. Nothing shows whose files are the newest.
+fn follows_stopped_master(state: &ClusterState, repair: &Repair, replica: usize) -> bool {
+    let master = state.nodes[replica].master.and_then(|id| state.index_of(id));
+    let is_down = |master: usize| !state.nodes[master].runs() && !state.nodes[master].slots.is_empty();
+    master.is_some_and(is_down) && promoted(repair).all(|heir| heir != replica)
 }
 
 /// The nodes whose files the first step saves. Even after a clean failover, no offset shows a master's very last writes.

@@ -1,7 +1,7 @@
 //! Masters and slots with too few keys. Keys spread evenly over the slots, unless hash tags gather them.
 
 use rcsim_protocol::phrases::counted;
-use rcsim_protocol::{SharedSort, Slot, SlotSet};
+use rcsim_protocol::{SLOT_COUNT, SharedSort, Slot, SlotSet};
 
 use super::stopped_nodes::StoppedNodes;
 use super::{Finding, Place, Verdict};
@@ -10,8 +10,10 @@ use crate::words::slots_text;
 
 /// Masters of an uneven cluster are only compared if at least this many keys are expected.
 const FEWEST_COMPARED: u64 = 200;
-/// A run of empty slots is suspect if a smaller share of all clusters than this has so long a run by chance.
-const SUSPECT_CHANCE: f64 = 1e-4;
+/// A run of empty slots is suspect if fewer than one in this many clusters have so long a run by chance.
+const SUSPECT_ODDS: u64 = 10_000;
+/// The unit of chances, which are whole numbers.
+const CERTAIN: u64 = 1 << 32;
 /// With this many keys for each slot, no slot is empty by chance.
 const DENSE_KEYS: u64 = 30;
 /// More empty slots than this in so dense a cluster are likely to come from hash tags.
@@ -173,9 +175,12 @@ impl<'a> Spread<'a> {
             return true;
         }
         let others = total.slots.saturating_sub(length.into());
-        let chance_of_one = (others.saturating_sub(total.amount) + 1) as f64 / (others + 1) as f64;
+        let empty_others = others.saturating_sub(total.amount);
         // A run may begin after each filled slot.
-        (0..length).fold((total.amount + 1) as f64, |chance, _| chance * chance_of_one) < SUSPECT_CHANCE
+        let starts = total.amount.min(SLOT_COUNT.into()) + 1;
+        let chance = (0..length)
+            .fold(starts * CERTAIN, |chance, _| chance.saturating_mul(empty_others + 1) / (others + 1));
+        chance < CERTAIN / SUSPECT_ODDS
     }
 
     /// Most shards may have lost their keys, so without a typical master the measure is the fullest.

@@ -196,7 +196,7 @@ fn replaced(state: &ClusterState, node: usize, heirs: &[usize]) -> Finding {
     let Some(&(heir, taken)) = exact.or(if is_unanimous { nearest } else { None }) else {
         let why = match heirs {
             [heir] => {
-                format!("{} no longer has, or never had, the replication ID of that time", state.name(*heir))
+                format!("the input shows no offset of {} under the same replication ID", state.name(*heir))
             }
             _ => format!("the input does not show which of {} has replaced it", state.names(heirs)),
         };

@@ -355,6 +355,11 @@ fn a_table_that_breaks_off_in_a_line_gets_no_repair() {
 fn a_shard_that_is_down_as_a_whole_can_come_back_from_its_replica() {
     let text = answer(&beside_two_masters(600, &["1 master,fail - 0-5460", "4 slave,fail 1"]));
     assert_says(&text, &["(only if n4 has its data files)", "Start n4", "FAILOVER FORCE", "Start n1"], &[]);
+    assert_says(
+        &text,
+        &["bring back n1 and n4", "1. Copy the data files of n4", "2. DANGER: as a replica, n4"],
+        &[],
+    );
 }
 
 #[test]
