@@ -13,9 +13,8 @@
 //! | `service`, `environment`, `mounts`, `ports` | a service as it is written |
 //! | `image`, `launch`, `bitnami`, `ready_made`, `dockerfile`, `compiled_server`, `build_failures`, `system` | what images contain and start |
 //! | `script`, `rehearsal`, `trial` | the script of a service, and what it does |
-//! | `container`, `startup`, `clusters` | the containers with their servers; whether these start; the chosen cluster |
+//! | `container`, `startup`, `clusters`, `standalone` | the containers with their servers; whether these start; the chosen cluster; servers without one |
 //! | `outsiders`, `absent`, `possible_node` | services and servers outside the chosen cluster, or not simulated |
-//! | `standalone` | the servers without cluster mode that a user's program gets |
 //! | `assumptions` | notes about conditions that the user's machine has to meet |
 //! | `health`, `schedule` | health checks, and the order of `depends_on` |
 //! | `conf`, `modules` | the settings of a server: redis.conf, its includes, the command line, and its modules |
