@@ -159,6 +159,11 @@ impl InjectionResult {
 }
 
 impl Failure {
+    /// Whether it is about harm that the record shows. No test was skipped in such a run.
+    pub fn is_about_harm(&self) -> bool {
+        self.harm.is_some()
+    }
+
     /// The longest name that is known of its test.
     pub(crate) fn test_name(&self) -> Option<&str> {
         self.full_test.as_deref().or(self.test.as_deref())

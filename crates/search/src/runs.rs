@@ -4,7 +4,7 @@ use rcsim_report::secrets::outgoing;
 use rcsim_scenario::Scenario;
 
 use crate::suite::TestReport;
-use crate::{InjectionResult, Observed, Search, Watch};
+use crate::{Failure, InjectionResult, Observed, Search, Watch};
 
 /// Runs a scenario. The error says why the run cannot be judged.
 pub type Runner<'a> = &'a mut dyn FnMut(&Scenario, Extent) -> Result<Observed, String>;
@@ -62,7 +62,7 @@ impl Search {
     ) -> (InjectionResult, Option<Observed>) {
         let (result, run) = self.run_once(index, extent, runner);
         let report = run.as_ref().map(|it| TestReport::of(&it.summary)).unwrap_or_default();
-        let has_harm = |result: &InjectionResult| result.failure().is_some_and(|it| it.harm.is_some());
+        let has_harm = |result: &InjectionResult| result.failure().is_some_and(Failure::is_about_harm);
         // What looks like harm or a hang may only be work that was left to the skipped tests.
         if report.is_stopped() && (has_harm(&result) || report.is_stuck()) {
             let (whole_result, whole_run) = self.run_once(index, &Extent::Unstopped, runner);

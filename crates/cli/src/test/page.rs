@@ -8,6 +8,7 @@ use rcsim_report::shell;
 use rcsim_runner::{Keep, Options};
 use rcsim_search::{Finding, Replay, Report};
 
+use super::simulated;
 use crate::arguments::{ProgramArguments, ScenarioArguments, TestArguments};
 use crate::destination::Destination;
 use crate::exit::CommandError;
@@ -15,7 +16,7 @@ use crate::progress::Spinner;
 use crate::servers::OpenBinaries;
 use crate::source::ScenarioSource;
 use crate::terminal::Terminal;
-use crate::{interrupt, program_inputs, programs};
+use crate::{interrupt, programs};
 
 /// What is needed to run the user's command again. A merge does not have it.
 #[derive(Clone, Copy)]
@@ -105,7 +106,9 @@ impl Rerun<'_> {
                     )),
                     other => other,
                 })?;
-        let servers = self.binaries.servers_for(&scenario)?.with_programs(program_inputs::launcher());
+        // A runner's reporter can shift the times of a run, so the replay has the same one as the finding.
+        let launcher = simulated::launcher(!self.arguments.whole_runs && !finding.failure.is_about_harm());
+        let servers = self.binaries.servers_for(&scenario)?.with_programs(launcher);
         let options = Options { keep: Keep::All, ..Options::seeded(seed) };
         let mut recording = Recording::of(&scenario);
         let (summary, binaries) =

@@ -40,8 +40,7 @@ impl<'a> Simulated<'a> {
             name => programs::find_source(name, (common, servers, program), terminal)?,
         };
         let (scenario, seed) = programs::scenario(&source, common, program, terminal)?;
-        let launcher =
-            launcher(if arguments.whole_runs { AfterFailure::Continue } else { AfterFailure::Stop });
+        let launcher = launcher(!arguments.whole_runs);
         Ok(Simulated {
             arguments,
             is_from_compose: source.imported.as_ref().is_some_and(|it| it.is_compose),
@@ -105,7 +104,7 @@ impl Venue for Simulated<'_> {
         let watch = match extent {
             Extent::Whole => return self.run_with(scenario, Arc::clone(&self.launcher), None, go_on),
             Extent::Unstopped => {
-                return self.run_with(scenario, launcher(AfterFailure::Continue), None, go_on);
+                return self.run_with(scenario, launcher(false), None, go_on);
             }
             Extent::Needed(watch) => watch,
         };
@@ -147,7 +146,9 @@ impl Venue for Simulated<'_> {
     }
 }
 
-fn launcher(after_failure: AfterFailure) -> Arc<dyn Launcher> {
+/// Starts the command with the reporter for Jest and Mocha.
+pub(super) fn launcher(stops_at_failure: bool) -> Arc<dyn Launcher> {
+    let after_failure = if stops_at_failure { AfterFailure::Stop } else { AfterFailure::Continue };
     program_inputs::launcher().with_reporter(&reporter_source(after_failure))
 }
 

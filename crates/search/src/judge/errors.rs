@@ -22,6 +22,8 @@ const LASTING_REPEATS: usize = 10;
 const FEWEST_LATE_FAILURES: usize = 3;
 /// A client that has not followed a redirect within this time is not going to, in ns.
 const FOLLOW_UP_NS: u64 = 1_000_000_000;
+/// The shortest timeout that a test runner has by default, which is Mocha's, in ns.
+const TEST_TIMEOUT_NS: u64 = 2_000_000_000;
 
 const ON_LOST_CONNECTION: &str = "on a lost connection";
 const ON_LATE_REPLY: &str = "on a late reply";
@@ -137,8 +139,14 @@ fn lasting<'a>(streak: &[(&Call<'a>, Setback)], record: &Record<'a>) -> Option<E
 
 /// A redirect that the client has certainly not acted on: the program has died of it, or has lived on without doing so.
 pub(super) fn ignored_redirect<'a>(record: &Record<'a>) -> Option<Evidence<'a>> {
-    // After another request has failed, the program may have ended before its client could follow the redirect.
+    let is_late = |call: &Call<'_>| {
+        let request = call.request;
+        !may_block(call.command) && request.ended_ns.is_some_and(|ns| ns - request.sent_ns >= TEST_TIMEOUT_NS)
+    };
+    // After another request has failed, or a test has timed out, the program may have closed its client before that could
+    // follow the redirect.
     let has_failed_of_redirects = record.run.ending != Ending::Passed
+        && !record.attempts.recent().any(is_late)
         && record.failed_for_good().iter().all(|(_, setback)| setback.is_redirect());
     open_redirect(record, &|call| {
         let ended_ns = call.request.ended_ns.unwrap_or(u64::MAX);
