@@ -18,8 +18,9 @@ use crate::step::Step;
 use crate::words::joined;
 
 /// The use of a file with saved keys.
-pub(crate) const COPY_BACK: &str = "Afterwards, load the copy into a server without cluster mode, and copy from there the \
-                                    keys that the cluster lacks; the manual's page on doctor has the commands.";
+pub(crate) const COPY_BACK: &str = "If keys are missing after the repair, take them from this copy, as the manual's page \
+                                    on doctor shows. Copying all its keys back also revives those that clients have \
+                                    deleted since.";
 
 /// A sentence and the commands that belong to it.
 pub(crate) struct Instruction {

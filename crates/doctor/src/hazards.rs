@@ -43,6 +43,10 @@ pub(crate) fn hazards(state: &ClusterState, steps: &[Step]) -> Vec<String> {
 pub(crate) fn nodes_to_back_up(state: &ClusterState, steps: &[Step]) -> Vec<usize> {
     let mut nodes: Vec<usize> = state.rivals.iter().flat_map(|rivals| rivals.losers(state)).collect();
     nodes.extend((0..state.nodes.len()).filter(|node| may_have_only_copy(state, *node)));
+    // A node that joins gives up the slots that others own, and deletes their keys.
+    let met = steps.iter().flat_map(|step| if let Step::Meet(pairs) = step { &pairs[..] } else { &[] });
+    let joining = met.map(|(_, node)| *node).filter(|node| state.nodes[*node].is_outside);
+    nodes.extend(joining.filter(|node| state.keys(*node).is_some()));
     for step in steps {
         let Step::Replicate(pairs) = step else { continue };
         // A replica of a replica has the keys of a living shard.

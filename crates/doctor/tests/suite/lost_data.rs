@@ -277,3 +277,13 @@ fn the_collect_script_prints_empty_slots_and_the_offsets_of_stopped_nodes() {
         &[],
     );
 }
+
+#[test]
+fn the_keys_of_a_node_outside_the_cluster_are_saved_before_it_joins() {
+    for (keys, is_saved) in [(200, true), (0, false)] {
+        let outsider = section(7, &["7 master - 5-9"], &format!("db0:keys={keys},expires=0\n{FOUNDER}"));
+        let text = answer(&(output(&WHOLE, &[]) + &outsider));
+        let joins = text.find("CLUSTER MEET 10.").expect("the repair joins it");
+        assert_eq!(text[..joins].contains("Save the keys of"), is_saved, "{text}");
+    }
+}
