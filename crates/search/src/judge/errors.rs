@@ -182,7 +182,12 @@ fn open_redirect<'a>(record: &Record<'a>, counts: &dyn Fn(&Call<'_>) -> bool) ->
             && !is_excused()
     })?;
     let code = setback.in_words();
-    let sentence = format!("{} got {code} from a healthy cluster, and was not sent again", record.name(call));
+    let attempt = match earlier_attempts(call).count() {
+        0 => String::new(),
+        earlier => format!(" in the last of {} attempts", earlier + 1),
+    };
+    let sentence =
+        format!("{} got {code} from a healthy cluster{attempt}, and was not sent again", record.name(call));
     Some(
         Evidence::at(call, sentence).of_harm(format!("{code} is not followed up for {}", purpose_of(call).0)),
     )
