@@ -13,7 +13,7 @@ import json
 import sys
 from pathlib import Path
 
-RECORDS = Path(__file__).resolve().parent.parent / "crates/check/bugs"
+RECORDS = Path(__file__).resolve().parent.parent / "crates/sim/check/bugs"
 KEY = "seen-in-virtual-time: "
 
 

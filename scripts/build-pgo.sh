@@ -44,7 +44,7 @@ for scenario in "${scenarios[@]}"; do
 done
 # Code that never ran is optimised for size, so the other work that users wait for runs once.
 learn_from model-check --crashes 0
-learn_from import logs crates/logs/tests/data/crash/*.log
+learn_from import logs crates/tools/logs/tests/data/crash/*.log
 "$built" bench --nodes 6 --seconds 3000
 "$built" bench --nodes 200 --seconds 10
 "$profdata" merge -o "$folder/counts.profdata" "$folder/counts"

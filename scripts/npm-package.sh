@@ -22,14 +22,14 @@ mkdir -p "$packed"
 unset RCSIM_BINARY
 
 # The package and the lab's page lint their own folders. These are all other JavaScript files of the repository.
-git ls-files -z --cached --others --exclude-standard '*.'{js,mjs,cjs,ts,mts,cts} ':!packages/npm' ':!crates/lab/page' |
+git ls-files -z --cached --others --exclude-standard '*.'{js,mjs,cjs,ts,mts,cts} ':!packages/npm' ':!crates/tools/lab/page' |
   xargs -0 packages/npm/node_modules/.bin/eslint --config packages/npm/eslint.config.mjs --max-warnings 0
 
 project=$(mktemp -d)
 trap 'rm -rf "$project"' EXIT
 cp -r packages/npm/tests packages/npm/user-project/package{,-lock}.json "$project"
 cp tests/compatibility/npm-package*.test.mts "$project/tests"
-cp -r crates/client-suite/adapters crates/search/src/suite/reporter.cjs "$project"
+cp -r crates/tools/client-suite/adapters crates/tools/app-test/src/suite/reporter.cjs "$project"
 cd "$project"
 npm ci
 npm install --no-save "$packed"/rcsim-*.tgz

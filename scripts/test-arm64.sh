@@ -84,7 +84,7 @@ cross() {
 }
 
 build() {
-  cross driver-tests test --no-run --lib -p rcsim-driver
+  cross driver-tests test --no-run --lib -p rcsim-processes
   cross rcsim build -p rcsim-cli --bin rcsim
   local name
   for name in probe event_loop user_program files_and_unix_sockets subprocesses tcp; do

@@ -89,7 +89,7 @@ other_targets() {
 
 command_line() {
   # Git for Windows asks for CRLF by default. The build above has the files that such a clone gets.
-  local embedded=crates/doctor/src/input/collect.sh
+  local embedded=crates/tools/doctor/src/input/collect.sh
   git -c core.autocrlf=true cat-file --filters ":$embedded" | cmp - $embedded
   on_windows python -B -m pytest -q --tb=short -p no:cacheprovider tests/windows
 }

@@ -55,15 +55,15 @@ const HOUSE: &[Arrows] = &[
             "xxhash-rust",
         ],
     ),
-    arrows("binary", &[], &["thiserror"]),
+    arrows("process-api", &[], &["thiserror"]),
     arrows("preload", &[], &[]),
     arrows(
-        "driver",
-        &["binary", "preload"],
+        "processes",
+        &["process-api", "preload"],
         &["elf", "libc", "rand", "rand_chacha", "rustix", "serde_json", "sha2", "syscalls", "which",
           "windows-sys", "xxhash-rust"],
     ),
-    arrows("inspect", &["protocol", "observe", "formats", "binary"], &["litemap"]),
+    arrows("inspect", &["protocol", "observe", "formats", "process-api"], &["litemap"]),
     arrows("client", &["protocol", "observe"], &["itoa", "litemap", "thiserror"]),
     arrows(
         "scenario",
@@ -78,7 +78,7 @@ const HOUSE: &[Arrows] = &[
     arrows(
         "world",
         &[
-            "shell", "engine", "protocol", "observe", "devices", "node", "binary", "inspect", "client",
+            "shell", "engine", "protocol", "observe", "devices", "node", "process-api", "inspect", "client",
             "scenario",
         ],
         &["litemap", "petgraph", "sha1_smol"],
@@ -86,24 +86,24 @@ const HOUSE: &[Arrows] = &[
     arrows("check", &["protocol", "observe"], &["fixedbitset", "indexmap", "litemap", "petgraph"]),
     arrows("report", &["protocol", "observe"], &["litemap", "petgraph", "serde_json", "textwrap"]),
     arrows("runner", &["engine", "protocol", "observe", "world", "check", "scenario"], &["litemap"]),
-    arrows("search", &["protocol", "observe", "node", "scenario", "report"], &["serde_json"]),
+    arrows("app-test", &["protocol", "observe", "node", "scenario", "report"], &["serde_json"]),
     arrows("election", &["protocol", "observe", "node"], &["xxhash-rust"]),
     arrows(
         "explore",
-        &["binary", "election", "engine", "protocol", "observe", "scenario", "report", "runner", "search"],
+        &["process-api", "election", "engine", "protocol", "observe", "scenario", "report", "runner", "app-test"],
         &["serde_json", "thiserror"],
     ),
     arrows(
         "rcsim",
         &[
-            "protocol", "observe", "client", "scenario", "world", "check", "report", "runner", "driver",
+            "protocol", "observe", "client", "scenario", "world", "check", "report", "runner", "processes",
             "explore", "shell",
         ],
         &["proptest", "serde_json", "thiserror"],
     ),
     arrows(
         "tokio",
-        &["protocol", "report", "search", "rcsim"],
+        &["protocol", "report", "app-test", "rcsim"],
         &["getrandom", "libc", "proptest", "rand_chacha", "redis", "tokio", "tracing", "windows-sys"],
     ),
     arrows(
@@ -119,7 +119,7 @@ const HOUSE: &[Arrows] = &[
     ),
     arrows(
         "client-suite",
-        &["engine", "protocol", "scenario", "report", "rcsim", "gateway", "driver"],
+        &["engine", "protocol", "scenario", "report", "rcsim", "gateway", "processes"],
         &["serde_json", "thiserror"],
     ),
     arrows("trace", &["protocol", "observe", "report"], &["etherparse", "pcap-file", "prost", "serde_json"]),
@@ -144,9 +144,9 @@ const HOUSE: &[Arrows] = &[
             "gateway",
             "lab",
             "trace",
-            "driver",
+            "processes",
             "import",
-            "search",
+            "app-test",
             "client-suite",
         ],
         &[
@@ -178,8 +178,21 @@ const BESIDE: [&str; 2] = ["rcsim-xtask", "rcsim-tests"];
 
 /// The crates a run consists of: what they do depends on their input alone.
 const DETERMINISTIC: [&str; 15] = [
-    "binary", "formats", "inspect", "shell", "engine", "protocol", "observe", "devices", "node", "client",
-    "scenario", "import", "world", "check", "runner",
+    "process-api",
+    "formats",
+    "inspect",
+    "shell",
+    "engine",
+    "protocol",
+    "observe",
+    "devices",
+    "node",
+    "client",
+    "scenario",
+    "import",
+    "world",
+    "check",
+    "runner",
 ];
 
 /// Crates that bring threads, clocks, chance of the machine or an order by address into whatever uses them.
@@ -226,6 +239,12 @@ fn metadata() -> Metadata {
 /// `engine` for `rcsim-engine`; the library that people depend on is plain `rcsim`.
 fn short(package: &str) -> &str {
     package.strip_prefix("rcsim-").unwrap_or(package)
+}
+
+/// The folder of a crate that is not released, from the root of the repository.
+fn folder_of(name: &str) -> String {
+    let mut folders = ["sim", "real", "tools"].into_iter().map(|family| format!("crates/{family}/{name}"));
+    folders.find(|folder| root().join(folder).exists()).unwrap_or_else(|| panic!("{name} has no folder"))
 }
 
 fn house(package: &Package) -> Option<&'static Arrows> {
@@ -292,9 +311,9 @@ fn folder_name_is_crate_name_and_every_crate_is_in_the_documentation() {
 /// for the attribute that exports a function, the others for system calls and shared memory.
 const WITH_UNSAFE_CODE: [&str; 4] = [
     "crates/tokio/Cargo.toml",
-    "crates/lab-wasm/Cargo.toml",
-    "crates/driver/Cargo.toml",
-    "crates/preload/Cargo.toml",
+    "crates/tools/lab-wasm/Cargo.toml",
+    "crates/real/processes/Cargo.toml",
+    "crates/real/preload/Cargo.toml",
 ];
 
 #[test]
@@ -341,24 +360,25 @@ fn nothing_that_a_run_is_built_with_brings_threads_clocks_or_chance() {
 /// Sums, differences, products and quotients of floating-point numbers are the same on every platform, and all else comes
 /// from `libm`, which is too. Redis needs them for scores, coordinates and scripts, redis-cli for shares, YAML and awk.
 const MAY_HAVE_FLOATS: &[&str] = &[
-    "crates/client/src/operator/single.rs",
-    "crates/formats/src/numbers.rs",
-    "crates/formats/src/rdb/",
-    "crates/formats/src/value/",
-    "crates/node/src/data/commands/",
-    "crates/node/src/data/keyspace/tests.rs",
-    "crates/node/src/server/commands/key_waits.rs",
-    "crates/node/src/server/scripts/",
-    "crates/node/src/text/",
-    "crates/import/src/yaml/number.rs",
-    "crates/shell/src/tools/awk/",
+    "crates/sim/client/src/operator/single.rs",
+    "crates/sim/formats/src/numbers.rs",
+    "crates/sim/formats/src/rdb/",
+    "crates/sim/formats/src/value/",
+    "crates/sim/node/src/data/commands/",
+    "crates/sim/node/src/data/keyspace/tests.rs",
+    "crates/sim/node/src/server/commands/key_waits.rs",
+    "crates/sim/node/src/server/scripts/",
+    "crates/sim/node/src/text/",
+    "crates/tools/import/src/yaml/number.rs",
+    "crates/sim/shell/src/tools/awk/",
 ];
 
 #[test]
 fn nothing_in_a_run_names_threads_clocks_files_or_floats() {
     let mut wrong = Vec::new();
     for name in DETERMINISTIC {
-        let sources = files(&format!("crates/{name}/src"), ".rs");
+        let sources = files(&format!("{}/src", folder_of(name)), ".rs");
+        assert!(!sources.is_empty(), "{name} has sources");
         for path in sources {
             let has_floats = MAY_HAVE_FLOATS.iter().any(|place| path.starts_with(place));
             let foreign_words = [FOREIGN_WORDS, if has_floats { &[] } else { FLOATS }].concat();
@@ -374,7 +394,7 @@ fn nothing_in_a_run_names_threads_clocks_files_or_floats() {
 
 #[test]
 fn only_the_table_of_versions_names_a_version_or_asks_for_its_family() {
-    let (versions, settings) = ("crates/protocol/src/version/", "crates/protocol/src/settings/");
+    let (versions, settings) = ("crates/sim/protocol/src/version/", "crates/sim/protocol/src/settings/");
     let of_releases = ["Release::Redis", "Release::Valkey", "Releases::REDIS", "Releases::VALKEY"];
     let is_product = |path: &String| {
         path.contains("/src/")
@@ -403,7 +423,7 @@ fn only_the_table_of_versions_names_a_version_or_asks_for_its_family() {
     }
     assert!(
         wrong.is_empty(),
-        "{wrong:#?}\nAdd a row to crates/protocol/src/version/table.rs, and ask `has(Change::…)`. \
+        "{wrong:#?}\nAdd a row to crates/sim/protocol/src/version/table.rs, and ask `has(Change::…)`. \
          The releases of a bug belong in its record."
     );
 }
@@ -530,7 +550,7 @@ fn slug(heading: &str) -> String {
 fn every_link_in_the_documentation_leads_somewhere() {
     let mut wrong = Vec::new();
     // The links of a record are checked in the pages that it becomes part of.
-    for path in files("", ".md").into_iter().filter(|path| !path.starts_with("crates/check/bugs/")) {
+    for path in files("", ".md").into_iter().filter(|path| !path.starts_with("crates/sim/check/bugs/")) {
         let text = read(&path);
         let folder = path.rsplit_once('/').map_or("", |(folder, _)| folder);
         for link in text.split("](").skip(1).filter_map(|rest| rest.split(')').next()) {

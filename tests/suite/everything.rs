@@ -198,7 +198,7 @@ fn assert_drills_pass(seeds: usize) {
 #[test]
 #[ignore = "slow"]
 fn every_drill_is_drawn() {
-    let table = repository::read("crates/runner/src/everything/drills.rs");
+    let table = repository::read("crates/sim/runner/src/everything/drills.rs");
     let rows =
         table.lines().filter(|line| line.trim_start().starts_with(|first: char| first.is_ascii_digit()));
     let mut missing: BTreeSet<String> = rows

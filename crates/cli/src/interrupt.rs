@@ -32,7 +32,7 @@ pub(crate) fn listen(terminal: &Terminal) {
             exit_immediately(&terminal);
         }
     };
-    rcsim_driver::preserving_nohup(|| drop(ctrlc::set_handler(handler)));
+    rcsim_processes::preserving_nohup(|| drop(ctrlc::set_handler(handler)));
 }
 
 /// Notes the mode of the terminal, so that a signal during a line editor's prompt does not leave it without echo.
@@ -78,7 +78,7 @@ pub(crate) fn wait_unless_interrupted(wait: impl FnOnce()) {
 
 /// No destructor runs, so this cleans up in their place.
 fn exit_immediately(terminal: &Terminal) -> ! {
-    rcsim_driver::ChildProcess::kill_all();
+    rcsim_processes::ChildProcess::kill_all();
     discard_drafts();
     #[cfg(unix)]
     if let Some(mode) = TERMINAL_MODE.get() {

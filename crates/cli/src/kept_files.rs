@@ -5,8 +5,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::{self, Receiver};
 
-use rcsim_driver::LeftFiles;
 use rcsim_observe::Summary;
+use rcsim_processes::LeftFiles;
 use rcsim_protocol::phrases::counted_with_commas;
 use rcsim_scenario::{ActionKind, Plan, Scenario};
 

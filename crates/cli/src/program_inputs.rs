@@ -4,8 +4,8 @@ use std::io::{self, Write};
 use std::path::Path;
 use std::sync::{Arc, OnceLock};
 
-use rcsim_driver::{Dependency, Launcher};
 use rcsim_explore::ProgramRecord;
+use rcsim_processes::{Dependency, Launcher};
 use rcsim_report::secrets::outgoing;
 use rcsim_scenario::{Extension, Plan, PlannedAction, Scenario, Variable};
 use rcsim_trace::Secrets;
@@ -20,7 +20,7 @@ static LAUNCHER: OnceLock<Arc<dyn Launcher>> = OnceLock::new();
 
 /// Starts all programs of this command, so it knows every file that they have read.
 pub(crate) fn launcher() -> Arc<dyn Launcher> {
-    Arc::clone(LAUNCHER.get_or_init(rcsim_driver::launcher))
+    Arc::clone(LAUNCHER.get_or_init(rcsim_processes::launcher))
 }
 
 /// Protects the files that the programs' command lines name, also as in `--config=FILE`.

@@ -96,7 +96,7 @@ pub(crate) fn variant(
         if cfg!(target_os = "linux") {
             crate::build_tools::check(&program.words).map_err(|text| CommandError::from_lines(&text))?;
         }
-        rcsim_driver::check_program(&program.words)
+        rcsim_processes::check_program(&program.words)
             .map_err(|error| CommandError::from_lines(&error.to_string()))?;
         // The user's `--set` can change the program's entry, and a new timeline does not remove it.
         let position =

@@ -190,7 +190,7 @@ pub(crate) fn open(name: &str) -> Result<Arc<dyn Binary>, CommandError> {
         false => find_in_path(name).ok_or_else(|| not_in_path(name))?,
     };
     used_files::protect(&path, "a server binary")?;
-    rcsim_driver::open(&path).map_err(|error| CommandError::Message(error.to_string()))
+    rcsim_processes::open(&path).map_err(|error| CommandError::Message(error.to_string()))
 }
 
 /// The program that a shell would start for this name.

@@ -22,13 +22,13 @@ use std::fs::File;
 use std::io::Read;
 use std::path::Path;
 
+use rcsim_app_test::{
+    Abilities, Accepted, Backend, CommandKind, Extent, Observed, Results, SavedFinding, Schedule, Search,
+};
 use rcsim_explore::injections::{self, SearchFolder, Workers};
 use rcsim_explore::{EarlierResults, VERSION};
 use rcsim_protocol::phrases::counted;
 use rcsim_scenario::Scenario;
-use rcsim_search::{
-    Abilities, Accepted, Backend, CommandKind, Extent, Observed, Results, SavedFinding, Schedule, Search,
-};
 use serde_json::{Value, json};
 
 use crate::arguments::{MergeArguments, TestArguments};
@@ -242,7 +242,7 @@ fn with_runner_options(arguments: &TestArguments) -> (TestArguments, CommandKind
         let program = &mut arguments.program;
         let is_script = is_script(&program.words[0]);
         (program.words, kind) =
-            rcsim_search::with_runner_options(&program.words, &program.variables, is_script);
+            rcsim_app_test::with_runner_options(&program.words, &program.variables, is_script);
     }
     if arguments.real_time {
         real_time::switch_off_test_cache(&mut arguments.program.words);

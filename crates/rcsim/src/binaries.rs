@@ -101,7 +101,7 @@ impl Servers {
         path: &Path,
         select: impl FnOnce(rcsim_runner::Servers, Arc<dyn Binary>) -> rcsim_runner::Servers,
     ) -> Result<Servers, Error> {
-        let binary = rcsim_driver::open(path).map_err(|error| Error::Unsupported(error.to_string()))?;
+        let binary = rcsim_processes::open(path).map_err(|error| Error::Unsupported(error.to_string()))?;
         let nodes = option_prefix.strip_suffix('=');
         self.records.extend(BinaryRecord::sorted(std::iter::once((nodes, binary.identity()))));
         self.selection = select(self.selection, binary);

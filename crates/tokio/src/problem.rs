@@ -3,7 +3,7 @@
 use std::error::Error;
 use std::fmt;
 
-use rcsim_search::Ending;
+use rcsim_app_test::Ending;
 
 #[derive(Clone, PartialEq, Eq)]
 pub(crate) struct Problem {

@@ -109,7 +109,7 @@ pub(crate) fn fidelity(arguments: &FidelityArguments) -> Result<(), String> {
 
 /// Compares the failovers of a binary with the measurements of its version.
 fn compare_binary(arguments: &FidelityArguments, path: &Path) -> Result<Vec<FigureComparison>, String> {
-    let binary = rcsim_driver::open(path).map_err(|error| error.to_string())?;
+    let binary = rcsim_processes::open(path).map_err(|error| error.to_string())?;
     let version = rcsim_runner::closest_version(&*binary);
     let runner = &CaseRunner { arguments, servers: Servers::default().on_all_nodes(binary) };
     let mut lines = Vec::new();

@@ -1,6 +1,6 @@
 //! The lab as one file: its page, with the simulator as WebAssembly inside.
 //!
-//! The page is built by `rcsim_lab::page`, and its engine is in `crates/lab/page/wasm`. Here is the way from `crates/lab-wasm`
+//! The page is built by `rcsim_lab::page`, and its engine is in `crates/tools/lab/page/wasm`. Here is the way from `crates/tools/lab-wasm`
 //! to WebAssembly, which needs more of the compiler than the rest of the project.
 
 use std::path::{Path, PathBuf};
@@ -29,7 +29,7 @@ pub(crate) fn lab(arguments: &LabBuildArguments) -> Result<(), String> {
         env::var_os("CARGO_TARGET_DIR").map_or_else(|| crate::root().join("target"), PathBuf::from);
     let simulator = simulator(&target_folder, arguments.quick)?;
     let read = |name: &str| {
-        let path = crate::root().join("crates/lab/page/wasm").join(name);
+        let path = crate::root().join("crates/tools/lab/page/wasm").join(name);
         fs::read_to_string(&path).map_err(|error| format!("cannot read {}: {error}", path.display()))
     };
     let (engine, worker) = (read("engine.js")?, read("worker.js")?);
@@ -44,7 +44,7 @@ pub(crate) fn lab(arguments: &LabBuildArguments) -> Result<(), String> {
     Ok(())
 }
 
-/// Builds `crates/lab-wasm`.
+/// Builds `crates/tools/lab-wasm`.
 fn simulator(target_folder: &Path, quick: bool) -> Result<Vec<u8>, String> {
     let mut cargo = crate::cargo();
     cargo.current_dir(crate::root()).args([

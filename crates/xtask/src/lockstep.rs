@@ -24,8 +24,8 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, mpsc};
 
 use clap::Args;
-use rcsim_binary::Binary;
 use rcsim_observe::summary::Summary;
+use rcsim_process_api::Binary;
 use rcsim_protocol::settings::Release;
 use rcsim_protocol::{Behaviour, RuleSet};
 use rcsim_runner::{Options, ServerError, Servers};
@@ -99,7 +99,7 @@ impl Stop {
 
 /// Compares all runs, and prints the first difference of each process, unless the run is listed as differing.
 pub(crate) fn lockstep(arguments: &LockstepArguments) -> Result<(), String> {
-    let binary = rcsim_driver::open(&arguments.server).map_err(|error| error.to_string())?;
+    let binary = rcsim_processes::open(&arguments.server).map_err(|error| error.to_string())?;
     let server = format!("{} {}", binary.identity().product, binary.identity().release);
     let mut runs = Vec::new();
     for seed in arguments.seed..arguments.seed + arguments.seeds {

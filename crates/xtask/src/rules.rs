@@ -143,7 +143,7 @@ impl Book {
     /// Looks through all crates that keep rules, and through the tests.
     fn add_citations(&mut self) {
         for name in CRATES {
-            let sources = format!("crates/{name}/src");
+            let sources = format!("crates/sim/{name}/src");
             visit(&crate::root().join(&sources), &mut |path, text| {
                 let file = format!("{name}/{}", short(path, &sources));
                 let (code, tests) = match file.split('/').any(|part| part == "tests") {
@@ -153,7 +153,7 @@ impl Book {
                 self.add(code, |cited| &mut cited.code, &file);
                 self.add(tests, |cited| &mut cited.tests, &file);
             });
-            let folder = format!("crates/{name}/tests");
+            let folder = format!("crates/sim/{name}/tests");
             visit(&crate::root().join(&folder), &mut |path, text| {
                 let file = format!("{name}/tests/{}", short(path, &folder));
                 self.add(text, |cited| &mut cited.tests, &file);

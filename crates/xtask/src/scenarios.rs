@@ -9,8 +9,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use clap::Args;
-use rcsim_binary::Binary;
 use rcsim_observe::summary::{Summary, Verdict};
+use rcsim_process_api::Binary;
 use rcsim_protocol::Version;
 use rcsim_runner::{Keep, Options, Servers};
 use rcsim_scenario::{Action, Scenario};
@@ -72,7 +72,7 @@ enum Comparison {
 pub(crate) fn scenarios(arguments: &ScenariosArguments) -> Result<(), String> {
     let mut binaries = BTreeMap::new();
     for path in &arguments.server {
-        let binary = rcsim_driver::open(path).map_err(|error| error.to_string())?;
+        let binary = rcsim_processes::open(path).map_err(|error| error.to_string())?;
         binaries.insert(rcsim_runner::closest_version(&*binary), binary);
     }
     let is_wanted =

@@ -22,7 +22,7 @@ pub(super) fn servers() -> Servers {
         assert!(Command::new("cc").args([source, "-o", &draft]).status().expect("a C compiler").success());
         std::fs::rename(draft, PATH).expect("the folder is writable");
     });
-    Servers::default().with_programs(rcsim_driver::launcher())
+    Servers::default().with_programs(rcsim_processes::launcher())
 }
 
 pub(super) fn acknowledged_keys(run: &Summary) -> Vec<String> {

@@ -98,7 +98,7 @@ fn ensure(holds: bool, complaint: impl FnOnce() -> String) -> Result<(), String>
 }
 
 fn binary(path: &Path) -> Servers {
-    Servers::default().on_all_nodes(rcsim_driver::open(path).expect("a server binary"))
+    Servers::default().on_all_nodes(rcsim_processes::open(path).expect("a server binary"))
 }
 
 /// Confirms the reports of these seeds, and returns how many of them made each kind of claim.

@@ -83,7 +83,7 @@ impl Drop for Program {
 }
 
 fn allowed() -> Servers {
-    Servers::default().with_programs(rcsim_driver::launcher())
+    Servers::default().with_programs(rcsim_processes::launcher())
 }
 
 /// The world after 10 s.
@@ -267,7 +267,7 @@ fn a_script_runs_with_its_interpreter_and_other_files_are_refused() {
         (program.path("program.c"), "name its interpreter"),
         (program.path("missing"), "no such file"),
     ] {
-        let error = rcsim_driver::check_program(std::slice::from_ref(&path)).unwrap_err().to_string();
+        let error = rcsim_processes::check_program(std::slice::from_ref(&path)).unwrap_err().to_string();
         assert!(error.contains(cause) && error.contains(&path), "{error}");
     }
 }

@@ -267,7 +267,7 @@ pub(crate) struct MergeArguments {
     pub(crate) expect: Option<PathBuf>,
     /// For `rcsim test`: fail only for these findings, and not for missing runs
     #[arg(long, value_name = "OUTCOMES", value_parser = super::test::fail_on())]
-    pub(crate) fail_on: Option<rcsim_search::FailOn>,
+    pub(crate) fail_on: Option<rcsim_app_test::FailOn>,
 }
 
 #[derive(Clone, Debug, Args)]

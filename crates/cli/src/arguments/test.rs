@@ -4,9 +4,9 @@ use std::path::PathBuf;
 
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
+use rcsim_app_test::FailOn;
 use rcsim_explore::Shard;
 use rcsim_scenario::Span;
-use rcsim_search::FailOn;
 
 use super::sweeps::Parallelism;
 use super::{ExploreFormat, ProgramArguments, ScenarioArguments, ServerArguments, span};

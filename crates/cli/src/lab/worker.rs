@@ -115,7 +115,7 @@ pub(super) fn work() -> Result<Exit, CommandError> {
     #[cfg(unix)]
     limit_memory();
     #[cfg(windows)]
-    drop(rcsim_driver::limit_own_memory(MEMORY));
+    drop(rcsim_processes::limit_own_memory(MEMORY));
     let (sender, lines) = channel();
     in_background(move || {
         io::stdin().lines().map_while(Result::ok).for_each(|line| _ = sender.send(line));

@@ -31,7 +31,7 @@ pub(super) fn words() -> Vec<Meaning> {
             reasons.map(|reason| Meaning::new(reason, &format!("a reason of the event {event}"), &text)),
         );
     }
-    for (word, clause) in rcsim_search::fault_clauses() {
+    for (word, clause) in rcsim_app_test::fault_clauses() {
         let text = format!("In such a run, {clause} request.\n\nMore: docs/test.md\n");
         words.push(Meaning::new(word, "a fault of `rcsim test`", &text));
     }

@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
 
+use rcsim_app_test::node_timeout_ms;
 use rcsim_observe::{Event, Summary};
 use rcsim_runner::{Keep, Options};
 use rcsim_scenario::{Plan, Scenario, Span, When};
-use rcsim_search::node_timeout_ms;
 use serde_json::{Value, json};
 
 use super::{HOST, RunOptions, quiet, scenario};

@@ -2,8 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
+use rcsim_app_test::{Accepted, FailOn, Outline, Report, Results, RunLimit};
 use rcsim_report::shell;
-use rcsim_search::{Accepted, FailOn, Outline, Report, Results, RunLimit};
 
 use super::page::{Page, Rerun};
 use crate::arguments::{ExploreFormat, MergeArguments, TestArguments};

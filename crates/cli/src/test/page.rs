@@ -3,10 +3,10 @@
 use std::path::Path;
 use std::sync::atomic::Ordering;
 
+use rcsim_app_test::{Finding, Replay, Report};
 use rcsim_lab::{Commands, Recording, Subject};
 use rcsim_report::shell;
 use rcsim_runner::{Keep, Options};
-use rcsim_search::{Finding, Replay, Report};
 
 use super::simulated;
 use crate::arguments::{ProgramArguments, ScenarioArguments, TestArguments};

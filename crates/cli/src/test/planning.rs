@@ -3,12 +3,12 @@
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use rcsim_observe::program_failure::without_colours;
-use rcsim_report::secrets::Secrets;
-use rcsim_search::{
+use rcsim_app_test::{
     Budget, CommandKind, Ending, Extent, OTHER_SEEDS, Observed, SavedFinding, Search, SetupProblem,
     servers_beside, with_other_seeds,
 };
+use rcsim_observe::program_failure::without_colours;
+use rcsim_report::secrets::Secrets;
 
 use super::{GoOn, LAST_LINES, Session, ends_runs_early};
 use crate::exit::CommandError;

@@ -1,6 +1,6 @@
 //! Keeps a search with accepted findings from going further than the unfinished one that has found them.
 
-use rcsim_search::{Accepted, Results, RunLimit};
+use rcsim_app_test::{Accepted, Results, RunLimit};
 
 use crate::arguments::TestArguments;
 use crate::interrupt;

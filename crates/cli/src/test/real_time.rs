@@ -5,15 +5,15 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{self, Sender};
 use std::time::Duration;
 
-use rcsim_driver::ChildProcess;
+use rcsim_app_test::{Abilities, Backend, Ending, Extent, Observed};
 use rcsim_gateway::{Gateway, Pace};
 use rcsim_observe::Verdict;
 use rcsim_observe::circumstances::Circumstances;
 use rcsim_observe::summary::{ProgramEnd, ProgramRun, Said};
+use rcsim_processes::ChildProcess;
 use rcsim_report::escape::in_lines;
 use rcsim_report::verdict_word;
 use rcsim_scenario::Scenario;
-use rcsim_search::{Abilities, Backend, Ending, Extent, Observed};
 
 use super::{GoOn, Venue, around_file, default_source, standalone};
 use crate::arguments::{ProgramArguments, TestArguments};

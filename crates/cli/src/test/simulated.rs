@@ -2,10 +2,10 @@
 
 use std::sync::{Arc, Mutex};
 
-use rcsim_driver::{Launcher, Written};
+use rcsim_app_test::{Abilities, AfterFailure, Backend, Ending, Extent, Observed, Watch, reporter_source};
+use rcsim_processes::{Launcher, Written};
 use rcsim_runner::{Options, Servers};
 use rcsim_scenario::{ActionKind, Entry, Scenario, Span};
-use rcsim_search::{Abilities, AfterFailure, Backend, Ending, Extent, Observed, Watch, reporter_source};
 
 use super::{GoOn, Venue, around_file, default_source, standalone};
 use crate::arguments::{ProgramArguments, TestArguments};

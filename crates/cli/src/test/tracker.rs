@@ -1,8 +1,8 @@
 //! Follows a search: stores each result, and shows the progress.
 
+use rcsim_app_test::{InjectionResult, Results};
 use rcsim_explore::injections::{SearchFolder, SearchObserver};
 use rcsim_protocol::phrases::counted;
-use rcsim_search::{InjectionResult, Results};
 
 use crate::exit::CommandError;
 use crate::program_inputs;

@@ -62,7 +62,7 @@ fn a_file_of_redis_in_place_of_a_scenario_leads_to_its_use() {
     fs::write(folder.join("redis.conf"), "# mine\nport 6379\ncluster-node-timeout 3000\nloadmodule x.so\n")
         .unwrap();
     fs::write(folder.join("nodes.txt"), NODES).unwrap();
-    fs::write(folder.join("n1.log"), include_str!("../../../logs/tests/data/crash/n1.log")).unwrap();
+    fs::write(folder.join("n1.log"), include_str!("../../../tools/logs/tests/data/crash/n1.log")).unwrap();
     for (line, hint) in [
         ("run redis.conf", r#""redis-conf": "redis.conf""#),
         ("check nodes.txt", "`rcsim doctor nodes.txt`"),

@@ -60,7 +60,7 @@ fn annotations_and_xml_have_no_raw_control_characters() {
 #[test]
 fn a_file_name_in_a_printed_command_is_quoted() {
     let out = empty_folder("quoted").join("$(id) night.json");
-    let ended = rcsim(&["import", "logs", "crates/logs/tests/data/crash/n1.log", "-o", path(&out)]);
+    let ended = rcsim(&["import", "logs", "crates/tools/logs/tests/data/crash/n1.log", "-o", path(&out)]);
     assert!(ended.stderr.contains(&format!("`rcsim run '{}'`", path(&out))), "{ended:?}");
 }
 

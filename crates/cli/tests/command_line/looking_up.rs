@@ -323,7 +323,8 @@ fn bugs_are_listed_told_and_printed_for_programs() {
 fn logs_become_a_scenario_whose_run_is_shown_beside_them() {
     let out = scratch("night.json");
     let out = out.to_str().expect("a plain path");
-    let logs: Vec<String> = (1..=6).map(|node| format!("crates/logs/tests/data/crash/n{node}.log")).collect();
+    let logs: Vec<String> =
+        (1..=6).map(|node| format!("crates/tools/logs/tests/data/crash/n{node}.log")).collect();
     let arguments: Vec<&str> =
         ["import", "logs", "-o", out].into_iter().chain(logs.iter().map(String::as_str)).collect();
     let imported = rcsim(&arguments);

@@ -4,8 +4,8 @@ use proptest::prelude::Strategy;
 use proptest::strategy::ValueTree;
 use rcsim::prelude::{Scenario, Span, Summary, Verdict, When};
 use rcsim::strategies::{self, Case};
+use rcsim_app_test::{Abilities, Accepted, Backend, Ending, Observed, Outline, Report, SavedFinding, Search};
 use rcsim_report::{Interest, Plain};
-use rcsim_search::{Abilities, Accepted, Backend, Ending, Observed, Outline, Report, SavedFinding, Search};
 
 use super::{Test, repeatability};
 use crate::coverage::{announce_pass, caveats, nothing_served};

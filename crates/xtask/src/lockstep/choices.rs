@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
-use rcsim_binary::SocketId;
 use rcsim_node::view::View;
 use rcsim_node::{Chance, IdPurpose, LinkId};
+use rcsim_process_api::SocketId;
 use rcsim_protocol::bus::Message;
 use rcsim_protocol::{NodeFlags, NodeId, NodeIx, Registry, SharedSort};
 

@@ -8,7 +8,7 @@ mod state;
 use std::fmt;
 use std::sync::Arc;
 
-use rcsim_binary::{
+use rcsim_process_api::{
     Binary, BinaryError, BinaryProcess, Clock, Identity, Input, Launch, LoopStep, Output, Query, RequestId,
     SocketId, Wait,
 };

@@ -8,9 +8,9 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use rcsim_binary::SocketId;
 use rcsim_node::standalone::{Standalone, Step};
 use rcsim_node::{BusInput, Context, Effects, LinkId};
+use rcsim_process_api::SocketId;
 use rcsim_protocol::bus::{Message, codec};
 use rcsim_protocol::settings::Release;
 use rcsim_protocol::settings::file::{ConfigReader, lines};

@@ -6,7 +6,7 @@ use super::*;
 
 fn binaries() -> Vec<Arc<dyn Binary>> {
     let paths = std::env::var_os("RCSIM_BINARIES").expect("RCSIM_BINARIES names the server binaries");
-    std::env::split_paths(&paths).map(|path| rcsim_driver::open(&path).expect("it is a server")).collect()
+    std::env::split_paths(&paths).map(|path| rcsim_processes::open(&path).expect("it is a server")).collect()
 }
 
 fn parse(text: &str) -> Scenario {

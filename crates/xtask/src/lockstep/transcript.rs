@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 
-use rcsim_binary::SocketId;
+use rcsim_process_api::SocketId;
 use rcsim_protocol::{Command, Offset, Reply, Slot};
 
 /// Everything that the cluster protocol of one process got and did.
@@ -69,7 +69,7 @@ pub(super) enum Event {
     OtherCommand,
     /// The server has read a CLUSTER command from its master.
     MasterCommand(Command),
-    /// See [`LoopStep::MemoryRead`](rcsim_binary::LoopStep::MemoryRead).
+    /// See [`LoopStep::MemoryRead`](rcsim_process_api::LoopStep::MemoryRead).
     MemoryRead,
 }
 

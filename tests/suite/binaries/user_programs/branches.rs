@@ -63,7 +63,7 @@ fn a_branch_has_the_fingerprint_of_a_whole_run() {
         };
         let whole = Vec::from_iter((0..24).map(|seed| outcome(&allowed(), seed)));
         assert!(std::collections::BTreeSet::from_iter(&whole).len() > 12, "{whole:?}");
-        let branches = Servers::default().with_programs(rcsim_driver::launcher().with_branches());
+        let branches = Servers::default().with_programs(rcsim_processes::launcher().with_branches());
         assert!(results(&run_with(&branches, 1, &[&entry]))[0].0.ends_with("end\n"));
         if can_fork {
             // So none can start anew.
@@ -80,7 +80,7 @@ fn a_branch_has_the_fingerprint_of_a_whole_run() {
 fn a_program_that_does_not_repeat_its_record_is_an_error_once_and_then_starts_anew() {
     let [program, other] =
         ["1", "2"].map(|text| Program::with_main(&format!(r#"puts("{text}"); sleep(1);"#)));
-    let branches = Servers::default().with_programs(rcsim_driver::launcher().with_branches());
+    let branches = Servers::default().with_programs(rcsim_processes::launcher().with_branches());
     let run = || run_with(&branches, 1, &[&program.entry("", "")]);
     run();
     fs::rename(other.path("program"), program.path("program")).unwrap();

@@ -80,7 +80,7 @@ pub(in crate::differential) const LIBRARIES: &[&str] = &[
 
 /// What FUNCTION DUMP gives of a library `shop`, and of none; the last one is damaged.
 pub(in crate::differential) const LIBRARY_PAYLOADS: &[&[u8]] = &[
-    include_bytes!("../../../../node/tests/data/functions-7.0.15.dump"),
+    include_bytes!("../../../../sim/node/tests/data/functions-7.0.15.dump"),
     b"\n\x00]\x9b\\@\x0f\x7f\xa2\xda",
     b"\n\x00]\x9b\\@\x0f\x7f\xa2\xdb",
 ];

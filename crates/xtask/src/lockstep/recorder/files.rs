@@ -1,6 +1,6 @@
 //! Records the reads of redis.conf and nodes.conf, and the writes of nodes.conf.
 
-use rcsim_binary::{FileAnswer, FileError, FileId, FileRequest, RequestId};
+use rcsim_process_api::{FileAnswer, FileError, FileId, FileRequest, RequestId};
 
 use crate::lockstep::transcript::{Save, Transcript, Turn};
 
@@ -77,7 +77,7 @@ impl Files {
 
 /// Any file in the data directory with `.conf` in its name is taken for nodes.conf or its temporary file (DV-4).
 fn kind_of(path: &str) -> Option<Kind> {
-    match path.strip_prefix(rcsim_binary::DATA_DIRECTORY) {
+    match path.strip_prefix(rcsim_process_api::DATA_DIRECTORY) {
         Some(name) => name.contains(".conf").then_some(Kind::NodesConf),
         None => path.ends_with(".conf").then_some(Kind::Configuration),
     }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::net::{IpAddr, SocketAddr};
 
-use rcsim_binary::{Input, LoopStep, Output, SocketId};
+use rcsim_process_api::{Input, LoopStep, Output, SocketId};
 use rcsim_protocol::bus::codec::frame_len;
 
 use super::clients::{Client, MasterLink};

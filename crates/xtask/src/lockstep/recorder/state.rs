@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use rcsim_binary::{BinaryProcess, Query};
+use rcsim_process_api::{BinaryProcess, Query};
 use rcsim_protocol::{Offset, Slot};
 
 use crate::lockstep::transcript::{Event, State, Turn};

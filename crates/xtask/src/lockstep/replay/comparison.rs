@@ -2,8 +2,8 @@
 
 use std::net::{IpAddr, SocketAddr};
 
-use rcsim_binary::SocketId;
 use rcsim_node::{DiskStep, Effect, LinkId};
+use rcsim_process_api::SocketId;
 use rcsim_protocol::bus::{Header, Message};
 
 use super::{Link, Replay};

@@ -1,0 +1,54 @@
+//! How a node starts, what its nodes.conf says, and what it answers to commands.
+
+mod accidents;
+mod acl;
+mod boot;
+mod clients;
+mod collections;
+mod commands;
+mod data;
+mod databases;
+mod declared;
+mod eviction;
+mod expiring_fields;
+mod files;
+mod following;
+mod functions;
+mod golden;
+#[path = "../../../../../tests/golden/compare.rs"]
+mod golden_file;
+mod hot_keys;
+mod import_mode;
+mod info;
+mod key_events;
+mod keys;
+mod later;
+mod later_bus;
+mod later_commands;
+mod later_files;
+mod loading;
+mod log;
+mod migrate;
+mod monitoring;
+mod nodes_conf;
+mod order;
+mod page;
+mod psync;
+mod pubsub;
+#[path = "../../../../../tests/support/random.rs"]
+mod random;
+mod recorded;
+mod replication;
+mod script_isolation;
+mod scripts;
+mod serving;
+mod settings;
+mod shutdown;
+mod slot_imports;
+mod snapshots;
+mod support;
+mod synced_files;
+mod torn_logs;
+mod tracking;
+mod transactions;
+mod trim_slots;

@@ -1,0 +1,299 @@
+//! Finished runs as JSON lines: the first one says what is compared, every other one is a run.
+//!
+//! The same command goes on where the file ends. Files of the same comparison, made on several machines, can be written
+//! one behind the other: the result is the file of all their runs. Runs of two versions of rcsim never share a file.
+//!
+//! The run of a user's program has the key `program`, with the dependencies that no earlier line has.
+
+use std::fs::{File, OpenOptions, TryLockError};
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use rcsim_process_api::Launcher;
+use serde_json::{Value, json};
+use thiserror::Error;
+
+use super::merge::plan;
+use super::{Compared, Comparison, RunFigures};
+use crate::appending;
+use crate::binary_record::BinaryRecord;
+use crate::earlier_results::{EarlierResults, name_for};
+use crate::limited::read_open_results;
+use crate::program_record::{ProgramChange, ProgramRecord};
+
+/// A file with results.
+#[derive(Debug)]
+pub struct ResultsFile {
+    path: PathBuf,
+    file: File,
+    earlier: Option<EarlierResults>,
+    program: ProgramRecord,
+    launcher: Option<Arc<dyn Launcher>>,
+}
+
+/// Why a file cannot be used.
+#[derive(Debug, Error)]
+pub enum ResultsError {
+    /// It cannot be read or written.
+    #[error("cannot use {path}: {error}")]
+    Io {
+        /// The file.
+        path: String,
+        /// What the system says.
+        error: io::Error,
+    },
+    /// Another process writes into it.
+    #[error("{path} is in use by another comparison: wait until it ends, or name another file")]
+    Busy {
+        /// The file.
+        path: String,
+    },
+    /// It belongs to another comparison.
+    #[error(
+        "{path}, line {line}, belongs to another comparison or another version of rcsim: name a new file"
+    )]
+    Other {
+        /// The file.
+        path: String,
+        /// The line, counted from 1.
+        line: usize,
+    },
+    /// Its runs were made with other servers.
+    #[error(
+        "{path}, line {line}, was made with other servers: use the same binaries as before, or name a new file"
+    )]
+    OtherServers {
+        /// The file.
+        path: String,
+        /// The line, counted from 1.
+        line: usize,
+    },
+    /// The user's program is not the one that made its runs.
+    #[error(
+        "{path} has runs of another program: {change}; name a new file, or use the same files from the same working \
+         directory"
+    )]
+    OtherProgram {
+        /// The file.
+        path: String,
+        /// What differs.
+        change: ProgramChange,
+    },
+    /// Two files have different results for one run.
+    #[error("{path} has another result for seed {seed} than an earlier part: run this part again")]
+    Contradiction {
+        /// The later file.
+        path: String,
+        /// The seed.
+        seed: u64,
+    },
+    /// It was written before files said what was varied.
+    #[error(
+        "{path} does not say what was varied: join the parts with cat, and give that file to rcsim compare --out"
+    )]
+    NoPlan {
+        /// The file.
+        path: String,
+    },
+    /// A line is no result.
+    #[error("{path}, line {line}, is not a result of rcsim compare")]
+    Damaged {
+        /// The file.
+        path: String,
+        /// The line, counted from 1.
+        line: usize,
+    },
+}
+
+/// What decides the results, apart from the seeds.
+pub(super) fn definition(comparison: &Comparison, version: &str) -> Value {
+    let scenario =
+        |text: String| serde_json::from_str::<Value>(&text).expect("a scenario is written as JSON");
+    let variants = comparison.variants.iter().map(|variant| scenario(variant.scenario.to_json()));
+    let mut definition =
+        json!({ "comparison": 1, "version": version, "variants": variants.collect::<Vec<_>>() });
+    if comparison.has_binaries() {
+        // Earlier releases refuse this number; they would add runs of the model to the file.
+        definition["comparison"] = 2.into();
+        let binaries =
+            comparison.variants.iter().map(|variant| BinaryRecord::list_to_json(&variant.binaries));
+        definition["binaries"] = binaries.collect();
+    }
+    if let Some(until) = comparison.until {
+        definition["until"] = until.to_string().into();
+    }
+    definition
+}
+
+impl ResultsFile {
+    /// Opens a file, which may not exist yet, and reads the runs in it. If another version of rcsim began the same
+    /// comparison, its runs are moved aside ([`ResultsFile::earlier`]).
+    ///
+    /// # Errors
+    /// It is of another comparison, or cannot be used.
+    pub fn open(path: &Path, comparison: &Comparison) -> Result<(ResultsFile, Compared), ResultsError> {
+        ResultsFile::open_for(crate::VERSION, path, comparison)
+    }
+
+    /// Like [`ResultsFile::open`], for the runs of this version of rcsim.
+    pub(super) fn open_for(
+        version: &str,
+        path: &Path,
+        comparison: &Comparison,
+    ) -> Result<(ResultsFile, Compared), ResultsError> {
+        let name = path.display().to_string();
+        let failed = |error| ResultsError::Io { path: name.clone(), error };
+        let mut file = appending::open(path).map_err(failed)?;
+        // Some network file systems have no locks.
+        if matches!(file.try_lock(), Err(TryLockError::WouldBlock)) {
+            return Err(ResultsError::Busy { path: name });
+        }
+        let mut text = read_open_results(&file).map_err(failed)?;
+        let mut earlier = None;
+        if let Some(other) = version_of(&text).filter(|other| other != version) {
+            read(whole_lines(&text), &definition(comparison, &other), &name)?;
+            earlier = Some(copy_aside(path, other, whole_lines(&text))?);
+            text.clear();
+        }
+        let definition = definition(comparison, version);
+        let mut head = definition.clone();
+        head["plan"] = plan(comparison);
+        let first_line = format!("{head}\n");
+        let whole = whole_lines(&text);
+        if whole.is_empty() && !first_line.starts_with(&text) {
+            return Err(ResultsError::Damaged { path: name, line: 1 });
+        }
+        let mut done = read(whole, &definition, &name)?;
+        done.retain(|(_, seed), _| comparison.seeds.contains(*seed));
+        let program = read_program(whole, comparison, &name)?;
+        appending::continue_at(&mut file, whole.len() as u64).map_err(failed)?;
+        if whole.is_empty() {
+            file.write_all(first_line.as_bytes()).map_err(failed)?;
+        }
+        Ok((ResultsFile { path: path.to_owned(), file, earlier, program, launcher: None }, done))
+    }
+
+    /// The runs of another version that were moved aside when the file was opened.
+    pub fn earlier(&self) -> Option<&EarlierResults> {
+        self.earlier.as_ref()
+    }
+
+    /// The user's program behind the runs.
+    pub fn program(&self) -> &ProgramRecord {
+        &self.program
+    }
+
+    /// Records the launcher's program with all further runs.
+    ///
+    /// # Errors
+    /// The runs so far are those of another program.
+    pub fn follow_program(&mut self, launcher: Arc<dyn Launcher>) -> Result<(), ResultsError> {
+        let path = self.path.display().to_string();
+        self.program.check(&*launcher).map_err(|change| ResultsError::OtherProgram { path, change })?;
+        self.launcher = Some(launcher);
+        Ok(())
+    }
+
+    /// Adds a run.
+    ///
+    /// # Errors
+    /// It cannot be written.
+    pub fn add(&mut self, run: (usize, u64), figures: &RunFigures) -> Result<(), ResultsError> {
+        let program = self.launcher.as_deref().map(|launcher| self.program.update(launcher));
+        self.add_with(run, figures, program)
+    }
+
+    pub(super) fn add_with(
+        &mut self,
+        (variant, seed): (usize, u64),
+        figures: &RunFigures,
+        program: Option<ProgramRecord>,
+    ) -> Result<(), ResultsError> {
+        let mut line = json!({ "variant": variant, "seed": seed.to_string(), "run": figures.to_json() });
+        if let Some(program) = program {
+            line["program"] = program.to_json();
+        }
+        // In one piece, so that a process that is killed leaves no half line to which another file would be joined.
+        let failed = |error| ResultsError::Io { path: self.path.display().to_string(), error };
+        self.file.write_all(format!("{line}\n").as_bytes()).map_err(failed)
+    }
+}
+
+/// The version of rcsim that began a file.
+pub(super) fn version_of(text: &str) -> Option<String> {
+    let head: Value = serde_json::from_str(text.lines().next()?).ok()?;
+    head.get("comparison").and(head["version"].as_str()).map(str::to_owned)
+}
+
+/// Appends the lines to a file that is named after their version, so that an earlier copy is not lost.
+fn copy_aside(path: &Path, version: String, lines: &str) -> Result<EarlierResults, ResultsError> {
+    let mut name = path.as_os_str().to_owned();
+    name.push(format!(".{}", name_for(&version)));
+    let path = PathBuf::from(name);
+    let file = OpenOptions::new().create(true).append(true).open(&path);
+    file.and_then(|mut file| file.write_all(lines.as_bytes()).and_then(|()| file.sync_all()))
+        .map_err(|error| ResultsError::Io { path: path.display().to_string(), error })?;
+    Ok(EarlierResults { version, is_guided: false, path })
+}
+
+/// A process that was killed may have left half a line behind.
+pub(super) fn whole_lines(text: &str) -> &str {
+    text.rfind('\n').map_or("", |end| &text[..=end])
+}
+
+/// Compares the scenarios by their meaning, because earlier releases wrote a plan without its origins.
+fn has_same_variants(one: &Value, other: &Value) -> bool {
+    let parse = |json: &Value| rcsim_scenario::parse(&json.to_string(), "", &rcsim_runner::vocabulary()).ok();
+    let scenarios = |head: &Value| head["variants"].as_array()?.iter().map(parse).collect::<Option<Vec<_>>>();
+    one["variants"] == other["variants"] || scenarios(one).is_some_and(|it| Some(it) == scenarios(other))
+}
+
+pub(super) fn read(text: &str, definition: &Value, path: &str) -> Result<Compared, ResultsError> {
+    let mut done = Compared::new();
+    for (index, line) in text.lines().enumerate() {
+        let (path, line_number) = (path.to_owned(), index + 1);
+        let value: Value = serde_json::from_str(line).unwrap_or_default();
+        if value.get("comparison").is_some() && value["binaries"] != definition["binaries"] {
+            return Err(ResultsError::OtherServers { path, line: line_number });
+        }
+        if value.get("comparison").is_some()
+            && (["comparison", "version", "until"].iter().any(|key| value[key] != definition[key])
+                || !has_same_variants(&value, definition))
+        {
+            return Err(ResultsError::Other { path, line: line_number });
+        }
+        if value.get("comparison").is_some() {
+            continue;
+        }
+        // rcsim 0.2 kept no clients at first: such a run is made again.
+        if value["run"].is_object() && value["run"].get("clients").is_none() {
+            continue;
+        }
+        let seed = value["seed"].as_str().and_then(|seed| seed.parse::<u64>().ok());
+        let run = value["variant"].as_u64().zip(seed).zip(RunFigures::from_json(&value["run"]));
+        let Some(((variant, seed), figures)) = run.filter(|_| index > 0) else {
+            return Err(ResultsError::Damaged { path, line: line_number });
+        };
+        done.insert((variant as usize, seed), figures);
+    }
+    Ok(done)
+}
+
+/// The user's program behind the runs in a file; empty if the comparison has none.
+pub(super) fn read_program(
+    text: &str,
+    comparison: &Comparison,
+    path: &str,
+) -> Result<ProgramRecord, ResultsError> {
+    let mut program = ProgramRecord::default();
+    if !comparison.variants.iter().any(|it| it.scenario.runs_programs()) {
+        return Ok(program);
+    }
+    let lines = text.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
+    for line in lines.filter(|line| line.get("run").is_some()) {
+        let more = ProgramRecord::from_json(&line["program"]).unwrap_or_else(ProgramRecord::unknown);
+        program.join(more).map_err(|change| ResultsError::OtherProgram { path: path.to_owned(), change })?;
+    }
+    Ok(program)
+}
