@@ -4,10 +4,10 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use crate::destination::discard_drafts;
 use crate::exit::Exit;
+use crate::output::destination::discard_drafts;
+use crate::output::terminal::Terminal;
 use crate::stopwatch::Stopwatch;
-use crate::terminal::Terminal;
 
 /// Signals within this time count as one. `timeout`, a closing terminal and the npm launcher each deliver theirs twice:
 /// to the process, and to its group.

@@ -3,96 +3,36 @@
 //!
 //! | Module | Contents |
 //! |---|---|
-//! | [`arguments`] | the command line arguments and their help |
-//! | [`run`], [`explore`], [`gate`], [`call`], [`new`], [`check`], [`plan`], [`lookup`], [`list`], [`rules`], [`bugs`], [`shrink`], [`explain`], [`diff`], [`ablate`], [`learn`], [`lab`], [`grade`], [`serve`], [`mod@test`], [`test_client`], [`schema`], [`import`], [`bench`], [`generated`] | the commands |
-//! | [`first_run`] | `rcsim` without a command |
-//! | [`source`], [`library`] | finds scenarios: files, standard input, embedded scenarios |
-//! | [`header`], [`reproduction`] | the first and the last part of a report: the options, and the command that repeats the run |
-//! | [`servers`], [`log_folder`], [`debugger`], [`patch`] | server binaries: `--server`, `--logs`, `--debug-at` and `--patch` |
-//! | [`programs`], [`program_inputs`] | the user's own programs: `-- PROGRAM` and `--allow-exec`; their files and secrets |
-//! | [`checks`] | results for continuous integration |
-//! | [`faults`] | the documentation of all faults |
-//! | [`terminal`] | all output of the command |
-//! | [`layout`] | fits lists and help into the width of a terminal |
-//! | [`destination`], [`used_files`] | output files, and the files that they must not replace |
-//! | [`unused_options`] | warnings about options that have no effect |
-//! | [`input_line`] | lines of standard input |
+//! | [`commands`] | one module for each command |
+//! | [`input`] | arguments, scenarios, server binaries and the user's programs |
+//! | [`output`] | the terminal, the parts of reports, and output files |
+//! | [`exit`] | exit codes, and the errors that end a command |
 //! | [`interrupt`] | Ctrl-C, SIGTERM and SIGHUP |
-//! | [`exit`], [`failure`] | exit codes; the printing of errors and panics |
-//! | [`progress`] | the progress of a sweep |
+//! | [`file_limit`] | the limit on open files |
 //! | [`stopwatch`] | measures real time |
 
 use std::process::ExitCode;
 
 use rcsim_lab::library;
 
-use crate::arguments::{Arguments, CliCommand};
+use crate::commands::{
+    ablate, bench, bugs, call, check, compare, diff, doctor, explain, explore, first_run, generated, grade,
+    import, lab, learn, list, lookup, model_check, new, plan, rules, run, schema, serve, shrink, test,
+    test_client,
+};
 use crate::exit::{CommandError, Exit};
-use crate::terminal::Terminal;
+use crate::input::arguments::{Arguments, CliCommand};
+use crate::input::{arguments, compose, unused_options};
+use crate::output::failure;
+use crate::output::terminal::Terminal;
 
-mod ablate;
-mod advice;
-mod arguments;
-mod bench;
-mod bugs;
-mod build_tools;
-mod call;
-mod check;
-mod checks;
-mod compare;
-mod compose;
-mod debugger;
-mod destination;
-mod diff;
-mod doctor;
-mod evidence;
-mod exhaustive;
+mod commands;
 mod exit;
-mod explain;
-mod explore;
-mod failure;
-mod faults;
 mod file_limit;
-mod first_run;
-mod gate;
-mod generated;
-mod grade;
-mod header;
-mod import;
-mod input_line;
+mod input;
 mod interrupt;
-mod kept_files;
-mod lab;
-mod layout;
-mod learn;
-mod list;
-mod log_folder;
-mod logs;
-mod lookup;
-mod model_check;
-mod new;
-mod observers;
-mod patch;
-mod plan;
-mod program_inputs;
-mod programs;
-mod progress;
-mod reproduction;
-mod rules;
-mod run;
-mod schema;
-mod serve;
-mod servers;
-mod short_report;
-mod shrink;
-mod source;
+mod output;
 mod stopwatch;
-mod sweep_page;
-mod terminal;
-mod test;
-mod test_client;
-mod unused_options;
-mod used_files;
 
 /// Faster than that of the system for small objects, and it asks for huge pages, which large clusters need.
 #[global_allocator]

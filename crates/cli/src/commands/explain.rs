@@ -1,0 +1,183 @@
+//! `rcsim explain`: explains the worst thing that happened in a run, or a finding, lost writes or an event.
+
+use std::sync::atomic::Ordering;
+
+use rcsim_explore::coverage::Coverage;
+use rcsim_explore::omission::Omissions;
+use rcsim_explore::shrink::choose;
+use rcsim_explore::subject::{Explainer, ObservedRun};
+use rcsim_explore::{SeedResult, Signature};
+use rcsim_observe::{Finding, FindingFacts, Place, Record, Summary};
+use rcsim_report::brief::{SCREEN_LINES, SCREEN_WIDTH};
+use rcsim_report::human::joined;
+use rcsim_report::secrets::{Secrets, mask_json};
+use rcsim_report::{Explanation, ExplanationRequest, Interest, RecordedRun, advice, wrap};
+use rcsim_runner::{Keep, Options};
+use rcsim_scenario::Scenario;
+
+use crate::exit::{CommandError, Exit};
+use crate::input::arguments::{ExplainArguments, RunArguments, TableFormat};
+use crate::input::{programs, servers};
+use crate::interrupt;
+use crate::output::reproduction;
+use crate::output::terminal::{Ansi, Terminal};
+
+/// The event that is explained by default if nothing bad happened.
+const DEFAULT_EVENT: &str = "promoted";
+
+/// The lines for a note before the answer, and for an empty line and the command after it.
+const LINES_AROUND: usize = 4;
+
+/// Runs the scenario and prints the explanation.
+pub(crate) fn explain(arguments: &ExplainArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
+    let source = programs::find_source(
+        arguments.scenario.as_deref(),
+        (&arguments.common, &arguments.servers, &arguments.program),
+        terminal,
+    )?;
+    let (scenario, seed) = programs::scenario(&source, &arguments.common, &arguments.program, terminal)?;
+    let (servers, scenario) = servers::with_plan(&arguments.servers, scenario, seed)?;
+    let known_weaknesses = arguments.known_weaknesses.into();
+    let until_ns = arguments.until.map(|until| until.as_nanos());
+    let options = Options { keep: Keep::All, known_weaknesses, until_ns, ..Options::seeded(seed) };
+    let interrupted = interrupt::flag();
+    let go_on = || !interrupted.load(Ordering::Relaxed);
+    let mut observed = ObservedRun::of(&scenario, &options, &servers, &go_on)?;
+    if arguments.event.is_none() && arguments.reruns != Some(0) && terminal.level.is_some() {
+        crate::commands::advice::add(
+            &mut observed.summary,
+            (&source, &arguments.common),
+            &options,
+            &servers,
+            &go_on,
+        );
+    }
+    let run = &observed.summary;
+    let reruns = Omissions::new((&scenario, &options, &servers), run, arguments.reruns, &go_on)?;
+    let recorded = observed.recorded();
+    let answer =
+        go_on().then(|| answer(arguments, &scenario, &options, recorded, &reruns, terminal)).transpose()?;
+    let Some(answer) = answer.filter(|_| go_on()) else {
+        terminal.interrupted("the run was interrupted, so nothing can be explained");
+        return Ok(Exit::Interrupted);
+    };
+    match arguments.format {
+        TableFormat::Json => {
+            let mut object = answer.to_json();
+            object["advice"] = advice::json(run);
+            mask_json(&mut object, &Secrets::of(run));
+            terminal.exact(&format!("{object}\n"))?;
+        }
+        TableFormat::Human => {
+            let again = RunArguments {
+                scenario: arguments.scenario.clone(),
+                program: arguments.program.clone(),
+                common: arguments.common.clone(),
+                until: arguments.until,
+                servers: arguments.servers.clone(),
+                known_weaknesses: arguments.known_weaknesses,
+                ..RunArguments::default()
+            };
+            let text = Secrets::of(run).masked(&text(&answer, run, terminal));
+            terminal.result(&format!("{text}{}\n", reproduction::of_run(&again, seed)))?;
+        }
+    }
+    Ok(Exit::Done)
+}
+
+/// The answer and the advice, each followed by an empty line. Without `-v` they leave room for the command on one screen.
+fn text(answer: &Explanation<'_>, run: &Summary, terminal: &Terminal) -> String {
+    let width = terminal.report_width();
+    let paragraph =
+        |lines: Vec<String>| if lines.is_empty() { String::new() } else { joined(vec![lines]) + "\n" };
+    if terminal.level > Some(Interest::Story) {
+        return answer.human_within(true, width, &Ansi)
+            + "\n"
+            + &paragraph(advice::section(run, width, &Ansi));
+    }
+    let advice = |width: usize| match advice::best(run) {
+        Some(best) => paragraph(wrap(&format!("what helps: {best}"), width, "  ")),
+        None => String::new(),
+    };
+    let room = SCREEN_LINES.saturating_sub(advice(SCREEN_WIDTH).lines().count() + LINES_AROUND);
+    answer.on_screen(room, width, &Ansi) + "\n" + &advice(width)
+}
+
+/// Explains what the options ask for; without any, the most serious finding, or else the worst harm.
+fn answer<'a>(
+    arguments: &'a ExplainArguments,
+    scenario: &'a Scenario,
+    options: &Options,
+    recorded: RecordedRun<'a>,
+    reruns: &Omissions<'_>,
+    terminal: &Terminal,
+) -> Result<Explanation<'a>, CommandError> {
+    let run = recorded.summary;
+    let explained = |request| match request {
+        ExplanationRequest::LostWrites => Ok(Explanation::of_worst_loss(recorded, reruns)),
+        _ => Ok(Explanation::of(recorded, request)),
+    };
+    let place = arguments.node.as_deref().map(|name| place(name, run)).transpose()?;
+    let until_ns = arguments.at.map_or(u64::MAX, |at| at.as_nanos());
+    if let Some(name) = &arguments.event {
+        return explained(ExplanationRequest::Event { name, place, until_ns });
+    }
+    if arguments.lost_writes {
+        return explained(ExplanationRequest::LostWrites);
+    }
+    let explainer = Explainer { scenario, options, run: recorded, reruns };
+    if let Some(id) = &arguments.finding
+        && let Some(finding) = finding(id, scenario, options, run)
+    {
+        return Ok(explainer.finding(finding));
+    }
+    if arguments.finding.is_none()
+        && let Some(finding) = explainer.main_finding()
+    {
+        if let Some(shortfall) = FindingFacts::of(run, finding).and_then(|facts| facts.shortfall.as_ref()) {
+            terminal.note(&format!("{} ({})", Secrets::of(run).masked(&shortfall.clause()), finding.id));
+        }
+        return Ok(explainer.main().expect("a finding has an explanation"));
+    }
+    let all: Vec<&str> = run.findings.iter().map(|finding| finding.id.as_str()).collect();
+    match &arguments.finding {
+        Some(id) if all.is_empty() => {
+            Err(CommandError::Message(format!("the run has no finding {id}; it has no findings at all")))
+        }
+        Some(id) => {
+            Err(CommandError::Message(format!("the run has no finding {id}; it has {}", all.join(", "))))
+        }
+        None => {
+            let is_open_question = (place.is_none() && arguments.at.is_none()) || !run.losses.is_empty();
+            if let Some(worst) = is_open_question.then(|| Explanation::of_worst(recorded, reruns)).flatten() {
+                return Ok(worst);
+            }
+            let is_meant =
+                |record: &&Record| record.at_ns <= until_ns && (place.is_none() || record.place == place);
+            let subject = match run.records.iter().filter(is_meant).any(|it| it.event.name() == DEFAULT_EVENT)
+            {
+                true => "its last promotion is explained",
+                false => "the question is why there was no failover",
+            };
+            terminal.note(&format!(
+                "the run has no findings and lost no writes, so {subject}; use --event to choose another event"
+            ));
+            explained(ExplanationRequest::Event { name: DEFAULT_EVENT, place, until_ns })
+        }
+    }
+}
+
+fn place(name: &str, run: &Summary) -> Result<Place, CommandError> {
+    let places = &run.names.places;
+    let found = places.iter().position(|place| place == name);
+    let unknown =
+        || CommandError::Message(format!("there is no node {name}; the nodes are {}", places.join(", ")));
+    found.map(|index| Place(index as u32)).ok_or_else(unknown)
+}
+
+/// The first finding with the given id or signature.
+fn finding<'a>(id: &str, scenario: &Scenario, options: &Options, run: &'a Summary) -> Option<&'a Finding> {
+    let outcome = SeedResult::of(scenario, options, run, Coverage::default());
+    let chosen = choose(&outcome, Some(id))?;
+    run.findings.iter().find(|finding| Signature::of(run, finding) == chosen.signature)
+}

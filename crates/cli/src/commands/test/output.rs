@@ -1,0 +1,162 @@
+//! Saves the scenario of each finding, and writes the report.
+
+use std::path::{Path, PathBuf};
+
+use rcsim_app_test::{Accepted, FailOn, Outline, Report, Results, RunLimit};
+use rcsim_report::shell;
+
+use super::page::{Page, Rerun};
+use crate::exit::{CommandError, Exit};
+use crate::input::arguments::{ExploreFormat, MergeArguments, TestArguments};
+use crate::input::source;
+use crate::interrupt;
+use crate::output::checks;
+use crate::output::destination::Destination;
+use crate::output::terminal::{Ansi, Terminal};
+
+const DEFAULT_FOLDER: &str = "rcsim-failures";
+
+/// The options that `test` and `merge` have for their output.
+pub(super) struct OutputOptions<'a> {
+    format: ExploreFormat,
+    fail_on: Option<FailOn>,
+    accepted: Option<&'a Path>,
+    to_accept: Option<&'a Path>,
+    page: Option<&'a Path>,
+    folder: Option<&'a Path>,
+    is_resumed: bool,
+}
+
+/// A search that has ended.
+pub(super) struct Searched<'a> {
+    pub(super) outline: &'a Outline,
+    pub(super) results: &'a Results,
+    /// The number of injections that were to be made.
+    pub(super) due: usize,
+    /// How far it has got, for the file of `--write-expected`; `None` if later searches need no limit.
+    pub(super) limit: Option<RunLimit>,
+}
+
+pub(super) struct Output {
+    format: ExploreFormat,
+    fail_on: Option<FailOn>,
+    accepted: Accepted,
+    to_accept: Option<ExpectedFile>,
+    page: Option<Destination>,
+    failures: PathBuf,
+}
+
+/// The file of `--write-expected`.
+struct ExpectedFile {
+    destination: Destination,
+    /// What an earlier part of a resumed search has written, with any edits since.
+    earlier: String,
+}
+
+impl<'a> OutputOptions<'a> {
+    pub(super) fn of_test(arguments: &'a TestArguments, folder: Option<&'a Path>) -> OutputOptions<'a> {
+        OutputOptions {
+            format: arguments.format,
+            fail_on: arguments.fail_on,
+            accepted: arguments.expect.as_deref(),
+            to_accept: arguments.write_expected.as_deref(),
+            page: arguments.html.as_deref(),
+            folder,
+            is_resumed: arguments.resume.is_some(),
+        }
+    }
+
+    pub(super) fn of_merge(arguments: &'a MergeArguments) -> OutputOptions<'a> {
+        OutputOptions {
+            format: arguments.format,
+            fail_on: arguments.fail_on,
+            accepted: arguments.expect.as_deref(),
+            to_accept: None,
+            page: arguments.html.as_deref(),
+            folder: Some(&arguments.out),
+            is_resumed: false,
+        }
+    }
+}
+
+impl ExpectedFile {
+    fn open(path: &Path, is_resumed: bool) -> Result<ExpectedFile, CommandError> {
+        if is_resumed
+            && path.is_file()
+            && let Ok(earlier) = std::fs::read_to_string(path)
+            && Accepted::is_written_by_rcsim(&earlier)
+        {
+            return Ok(ExpectedFile { destination: Destination::open(path)?, earlier });
+        }
+        Ok(ExpectedFile { destination: Destination::open_new(path)?, earlier: String::new() })
+    }
+
+    fn write(self, report: &Report<'_>, limit: Option<RunLimit>) -> Result<(), CommandError> {
+        self.destination.write(&Accepted::text_for(&report.findings, &self.earlier, limit))
+    }
+}
+
+impl Output {
+    /// Opens the files of `--expect`, `--write-expected` and `--html`, so that a wrong path is reported before the search.
+    pub(super) fn open(options: &OutputOptions<'_>) -> Result<Output, CommandError> {
+        let read = |path: &Path| {
+            Accepted::parse(rcsim_scenario::without_mark(&source::read(path)?.text)).map_err(|(line, why)| {
+                CommandError::Message(format!("{}, line {line}: {why}", path.display()))
+            })
+        };
+        Ok(Output {
+            format: options.format,
+            fail_on: options.fail_on,
+            accepted: options.accepted.map(read).transpose()?.unwrap_or_default(),
+            to_accept: options
+                .to_accept
+                .map(|path| ExpectedFile::open(path, options.is_resumed))
+                .transpose()?,
+            page: options.page.map(Destination::open).transpose()?,
+            failures: options.folder.map_or(DEFAULT_FOLDER.into(), |folder| folder.join("failures")),
+        })
+    }
+
+    pub(super) fn accepted(&self) -> &Accepted {
+        &self.accepted
+    }
+
+    /// The report is printed even if a file cannot be written.
+    pub(super) fn write(
+        self,
+        searched: &Searched<'_>,
+        repeat: &[Option<String>],
+        rerun: Option<Rerun<'_>>,
+        terminal: &Terminal,
+    ) -> Result<Exit, CommandError> {
+        let Searched { outline, results, due, limit } = *searched;
+        let mut report = Report::new(outline, results, due, &self.accepted);
+        // A job that was cancelled must not leave a green report.
+        if !interrupt::was_pressed() {
+            report.fail_on = self.fail_on;
+        }
+        report.warnings().iter().for_each(|warning| terminal.warning(warning));
+        let mut written = Ok(());
+        // The scenario of a repeat is the user's input, and has been saved before.
+        for finding in report.findings.iter_mut().filter(|it| !it.is_accepted && !outline.is_repeat()) {
+            let path = self.failures.join(&finding.file_name);
+            let words = repeat.iter().map(|word| word.clone().unwrap_or_else(|| path.display().to_string()));
+            match Destination::for_scenario(&path).and_then(|file| file.write(&finding.failure.scenario)) {
+                Ok(()) => finding.command = shell::command(&Vec::from_iter(words)),
+                Err(error) => written = Err(error),
+            }
+        }
+        let program = Vec::from_iter(repeat.iter().flatten().skip_while(|word| *word != "--"));
+        let title = format!("rcsim test {}", shell::command(&program));
+        match self.format {
+            ExploreFormat::Human => terminal.result(&report.text(terminal.level, &Ansi)),
+            ExploreFormat::Json => terminal.exact(&format!("{}\n", report.to_json())),
+            format => {
+                terminal.exact(&checks::written(format == ExploreFormat::Junit, &title, &report.checks()))
+            }
+        }?;
+        self.to_accept.map(|file| file.write(&report, limit)).transpose()?;
+        self.page.map(|file| Page { file, title: &title, rerun }.write(&report, terminal)).transpose()?;
+        written.map(|()| Exit::Judged(report.verdict().0))
+    }
+}

@@ -1,0 +1,19 @@
+//! What a command reads: its arguments, scenarios, server binaries and the user's programs.
+//!
+//! | Module | Contents |
+//! |---|---|
+//! | [`arguments`], [`unused_options`] | the command line and its help; warnings about options that have no effect |
+//! | [`source`], [`compose`] | finds scenarios and Compose projects |
+//! | [`servers`] | opens the server binaries of `--server` |
+//! | [`programs`], [`program_inputs`], [`build_tools`] | `-- PROGRAM` and `--allow-exec`; its files and secrets; compilers |
+//! | [`input_line`] | lines of standard input |
+
+pub(crate) mod arguments;
+pub(crate) mod build_tools;
+pub(crate) mod compose;
+pub(crate) mod input_line;
+pub(crate) mod program_inputs;
+pub(crate) mod programs;
+pub(crate) mod servers;
+pub(crate) mod source;
+pub(crate) mod unused_options;

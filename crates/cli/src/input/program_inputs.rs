@@ -1,0 +1,124 @@
+//! The files and inherited variables of the user's programs. No output replaces the files, and none has the values.
+
+use std::io::{self, Write};
+use std::path::Path;
+use std::sync::{Arc, OnceLock};
+
+use rcsim_explore::ProgramRecord;
+use rcsim_processes::{Dependency, Launcher};
+use rcsim_report::secrets::outgoing;
+use rcsim_scenario::{Extension, Plan, PlannedAction, Scenario, Variable};
+use rcsim_trace::Secrets;
+
+use crate::exit::CommandError;
+use crate::output::terminal::Terminal;
+use crate::output::{reproduction, used_files};
+
+const ROLE: &str = "a file of the program";
+
+static LAUNCHER: OnceLock<Arc<dyn Launcher>> = OnceLock::new();
+
+/// Starts all programs of this command, so it knows every file that they have read.
+pub(crate) fn launcher() -> Arc<dyn Launcher> {
+    Arc::clone(LAUNCHER.get_or_init(rcsim_processes::launcher))
+}
+
+/// Protects the files that the programs' command lines name, also as in `--config=FILE`.
+pub(crate) fn protect_named(scenario: &Scenario) -> Result<(), CommandError> {
+    protect_words(&Vec::from_iter(programs(scenario).into_iter().flat_map(|(words, _)| words)))
+}
+
+/// The same for one command line.
+pub(crate) fn protect_words(words: &[String]) -> Result<(), CommandError> {
+    protect(&mut words.iter().flat_map(|word| word.splitn(2, '=').chain([word.as_str()])).map(Path::new))
+}
+
+/// Fails if a program has read the file that an output is about to replace. Only its runs show what it imports.
+pub(crate) fn protect_from(output: &Path) -> Result<(), CommandError> {
+    let dependencies = LAUNCHER
+        .get()
+        .filter(|_| output.exists())
+        .map(|launcher| launcher.dependencies())
+        .unwrap_or_default();
+    protect(&mut dependencies.iter().filter_map(|it| match it {
+        Dependency::Path(path) => Some(Path::new(path)).filter(|path| used_files::is_same_file(path, output)),
+        _ => None,
+    }))
+}
+
+/// Protects all files that the programs have read. For many outputs, that is faster than [`protect_from`] for each.
+pub(crate) fn protect_all_read() -> Result<(), CommandError> {
+    protect(&mut launcher().dependencies().iter().filter_map(|it| match it {
+        Dependency::Path(path) => Some(Path::new(path)),
+        _ => None,
+    }))
+}
+
+/// Protects the files of the program whose results are stored at `path`, and warns of what could not be compared.
+pub(crate) fn accept_stored(
+    record: &ProgramRecord,
+    scenario: &Scenario,
+    path: &Path,
+    terminal: &Terminal,
+) -> Result<(), CommandError> {
+    let (path, inherited) = (path.display(), inherited(scenario).join(" or "));
+    if record.is_incomplete() {
+        terminal.warning(&format!(
+            "could not check whether the program has changed, because {path} has runs without a record of its files; \
+             if it has, start again with a new --out"
+        ));
+    } else if record.paths().next().is_some() && !inherited.is_empty() {
+        terminal.warning(&format!(
+            "could not check whether {inherited} has changed since the runs in {path}, because no value is stored"
+        ));
+    }
+    protect_named(scenario)?;
+    protect(&mut record.paths())
+}
+
+/// The values of the variables that the programs inherit.
+pub(crate) fn secrets(scenario: &Scenario) -> Secrets {
+    values_of(&inherited(scenario))
+}
+
+/// Masks them in all later output, and also the values of these further variables.
+pub(crate) fn hide_secrets(scenario: &Scenario, variables: &[String]) {
+    let secrets = values_of(&[&inherited(scenario), variables].concat());
+    if !secrets.is_empty() {
+        outgoing::hide(secrets, &(reproduction::as_typed() + &scenario.to_json()));
+    }
+}
+
+/// Writes a trace, which is too long to be masked as one text.
+pub(crate) fn write_without_secrets(
+    scenario: &Scenario,
+    sink: &mut dyn Write,
+    write: &dyn Fn(&mut dyn Write) -> io::Result<()>,
+) -> io::Result<()> {
+    let mut sink = secrets(scenario).hidden_from(sink);
+    write(&mut sink).and_then(|()| sink.flush())
+}
+
+fn values_of(variables: &[String]) -> Secrets {
+    Secrets::new(variables.iter().filter_map(std::env::var_os).map(|it| it.into_encoded_bytes()).collect())
+}
+
+fn inherited(scenario: &Scenario) -> Vec<String> {
+    let variables = programs(scenario).into_iter().flat_map(|(_, variables)| variables);
+    variables.filter(|it| it.value.is_none()).map(|it| it.name).collect()
+}
+
+/// The words and the variables of each `exec`.
+fn programs(scenario: &Scenario) -> Vec<(Vec<String>, Vec<Variable>)> {
+    let plan = Plan::of(scenario);
+    Vec::from_iter(plan.iter().filter_map(|entry| match &entry.action {
+        PlannedAction::Extension(Extension::Exec { words, variables, .. }) => {
+            Some((words.clone(), variables.clone()))
+        }
+        _ => None,
+    }))
+}
+
+fn protect(paths: &mut dyn Iterator<Item = &Path>) -> Result<(), CommandError> {
+    paths.filter(|path| path.is_file()).try_for_each(|path| used_files::protect(path, ROLE))
+}

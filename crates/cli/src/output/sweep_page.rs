@@ -1,0 +1,46 @@
+//! The option `--html` of `rcsim explore` and `rcsim merge`.
+
+use std::path::Path;
+
+use rcsim_explore::human::SweepInfo;
+use rcsim_explore::{Folder, SweepDefinition, SweepStop, Swept};
+use rcsim_runner::Servers;
+
+use crate::exit::CommandError;
+use crate::input::arguments::ServerArguments;
+use crate::output::destination::Destination;
+use crate::output::reproduction;
+
+/// The file for the page of a sweep, if one is wanted.
+pub(crate) struct SweepPage(Option<Destination>);
+
+impl SweepPage {
+    /// Opens the file, so that a wrong path is reported before the sweep. `is_gate`: whether it has a baseline.
+    pub(crate) fn open(path: Option<&Path>, is_gate: bool) -> Result<SweepPage, CommandError> {
+        if path.is_some() && is_gate {
+            let message = "a sweep with --baseline has no page; leave out --html, or use --format junit";
+            return Err(CommandError::Message(message.to_owned()));
+        }
+        path.map(Destination::open).transpose().map(SweepPage)
+    }
+
+    /// Writes the page. `opened` are the servers that can repeat a run.
+    pub(crate) fn write(
+        self,
+        (description, swept): (&SweepDefinition, &Swept),
+        (servers, opened): (&ServerArguments, Option<&Servers>),
+        folder: Option<&Folder>,
+    ) -> Result<(), CommandError> {
+        let Some(destination) = self.0 else { return Ok(()) };
+        let folder = folder.map(Folder::path);
+        let command = |seed| reproduction::of_seed(description, servers, folder, seed);
+        let again = match folder.filter(|_| swept.stop != SweepStop::Complete) {
+            Some(folder) => reproduction::of_resuming(description, folder, &servers.words()),
+            None => reproduction::of_sweep(description, &servers.words()),
+        };
+        let about = SweepInfo { command: &command, again, width: usize::MAX };
+        // After Ctrl-C nobody wants to wait for more runs.
+        let opened = opened.filter(|_| swept.stop != SweepStop::Interrupted);
+        destination.write(&rcsim_explore::page(description, swept, &about, opened))
+    }
+}
