@@ -86,7 +86,8 @@ pub fn logs(bytes: &[u8]) {
 /// Commands and replies are the same whether their bytes arrive at once or in pieces, and can be written again.
 pub fn resp(bytes: &[u8]) {
     let commands = |piece_length: usize| {
-        let (mut decoder, mut written) = (CommandDecoder::default(), Vec::new());
+        let mut decoder = CommandDecoder::default();
+        let mut written = Vec::new();
         for piece in bytes.chunks(piece_length) {
             decoder.feed(piece);
             while let Ok(Some(command)) = decoder.decode(&CommandLimits::default()) {
@@ -96,7 +97,8 @@ pub fn resp(bytes: &[u8]) {
         written
     };
     let replies = |piece_length: usize| {
-        let (mut decoder, mut written) = (ReplyDecoder::default(), Vec::new());
+        let mut decoder = ReplyDecoder::default();
+        let mut written = Vec::new();
         for piece in bytes.chunks(piece_length) {
             decoder.feed(piece);
             while let Ok(Some(reply)) = decoder.decode() {

@@ -6,7 +6,8 @@ use rcsim_formats::rdb::expand;
 ///
 /// A compressed string is recognised by its marker, and by expanding to exactly the length that it announces.
 pub(crate) fn decompressed(data: &[u8]) -> Vec<u8> {
-    let (mut plain, mut rest) = (Vec::new(), &data[..data.len().saturating_sub(8)]);
+    let mut plain = Vec::new();
+    let mut rest = &data[..data.len().saturating_sub(8)];
     while let Some((&byte, after)) = rest.split_first() {
         let string = if byte == 0xc3 { compressed_string(after) } else { None };
         let (bytes, after) = string.unwrap_or((vec![byte], after));

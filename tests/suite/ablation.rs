@@ -51,7 +51,8 @@ fn what_is_taken_away_is_missed() {
         let scenario = trial(proof.place).scenario;
         let without = ablation::without(&scenario, proof.rules.iter().copied().collect());
         let findings = |scenario| rcsim_runner::run(scenario, &Options::seeded(proof.seed)).findings;
-        let (without, with) = (findings(&without), findings(&scenario));
+        let without = findings(&without);
+        let with = findings(&scenario);
         let ids =
             |findings: &[Finding]| findings.iter().map(|finding| finding.id.clone()).collect::<Vec<_>>();
         (!shows(proof, &without) || shows(proof, &with))
@@ -119,7 +120,8 @@ fn what_breaks_in_a_trial_is_told_with_ten_entries_at_most() {
         let trial = &trials[broken.trial];
         let shrunk =
             story::shrink(rules, trial, broken, &|| true, &mut |_: ScenarioSize, _| ()).expect("it shows it");
-        let (before, after) = (shrunk.before.entries, shrunk.after.entries);
+        let before = shrunk.before.entries;
+        let after = shrunk.after.entries;
         println!("{rule} in {}: from {before} entries to {after}, {} runs", trial.name, shrunk.runs);
         assert!(after <= 10, "{rule}: {before} entries became {after}\n{}", shrunk.scenario.to_json());
     }

@@ -224,7 +224,8 @@ fn scan(version: &str, fill: &str, command: &str, changes_node: bool) -> Vec<Str
     bench.ask(&String::from_iter(
         (0..600).map(|number| format!("{}\r\n", fill.replace('#', &format!("m{number}")))),
     ));
-    let (mut cursor, mut names) = ("0".to_owned(), Vec::new());
+    let mut cursor = "0".to_owned();
+    let mut names = Vec::new();
     for call in 0..99 {
         if call == 4 && changes_node {
             bench.stream = bench.cluster.host_connect(bench.host, "n4", 6379);

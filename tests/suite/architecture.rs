@@ -394,7 +394,8 @@ fn nothing_in_a_run_names_threads_clocks_files_or_floats() {
 
 #[test]
 fn only_the_table_of_versions_names_a_version_or_asks_for_its_family() {
-    let (versions, settings) = ("crates/sim/protocol/src/version/", "crates/sim/protocol/src/settings/");
+    let versions = "crates/sim/protocol/src/version/";
+    let settings = "crates/sim/protocol/src/settings/";
     let of_releases = ["Release::Redis", "Release::Valkey", "Releases::REDIS", "Releases::VALKEY"];
     let is_product = |path: &String| {
         path.contains("/src/")

@@ -26,7 +26,8 @@ fn every_regression_is_of_one_bug_and_named_after_it() {
     for committed in SCENARIOS.iter().filter(|committed| committed.name.starts_with("regressions/")) {
         let ids = shown.get(committed.name.as_str()).map_or(&[][..], Vec::as_slice);
         let [id] = ids else { panic!("{} shows {ids:?}", committed.name) };
-        let (file, title) = (format!("regressions/{id}-"), format!("{id}: "));
+        let file = format!("regressions/{id}-");
+        let title = format!("{id}: ");
         assert!(committed.name.starts_with(&file), "{} is not named after {id}", committed.name);
         let name = &committed.scenario.name;
         assert!(name.starts_with(&title), "{}: {name} does not begin with {title}", committed.name);

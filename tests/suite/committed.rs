@@ -53,7 +53,8 @@ pub(crate) fn on_threads<T: Sync, R: Send>(
     items: &[T],
     work: impl Fn(&T) -> R + Sync,
 ) -> Vec<R> {
-    let (work, mut shares) = (&work, Vec::new());
+    let work = &work;
+    let mut shares = Vec::new();
     thread::scope(|scope| {
         let share = |first: usize| {
             scope.spawn(move || -> Vec<R> { items.iter().skip(first).step_by(threads).map(work).collect() })

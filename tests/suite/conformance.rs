@@ -209,7 +209,10 @@ fn cm_reading_commands_answer_as_a_real_cluster_of_six() {
     let mut console = created();
     let formed = console.asked;
     // First n1 (a master) is asked, then n4 (a replica), each first in RESP2 and then in RESP3.
-    let (mut node, mut resp3, mut infos, mut expected) = (1, false, 0, Vec::new());
+    let mut node = 1;
+    let mut resp3 = false;
+    let mut infos = 0;
+    let mut expected = Vec::new();
     for (command, reply) in exchanges(&transcript) {
         let Some(reply) = reply else {
             resp3 = command.contains("RESP3");
@@ -230,7 +233,8 @@ fn cm_reading_commands_answer_as_a_real_cluster_of_six() {
     assert!(replies[..formed].iter().all(|reply| *reply == Reply::ok()), "the cluster is made: {replies:?}");
     for ((node, resp3, command, theirs_said), reply) in expected.iter().zip(&replies[formed..]) {
         let reply = if *resp3 { reply.clone() } else { reply.clone().as_received(RespVersion::Resp2) };
-        let (reply, expected) = (ours.reply(&reply), theirs.reply(theirs_said));
+        let reply = ours.reply(&reply);
+        let expected = theirs.reply(theirs_said);
         assert_eq!(reply, expected, "n{node}: {command} in RESP{}", 2 + u8::from(*resp3));
     }
 }
@@ -262,7 +266,9 @@ fn rd_replies_while_the_cluster_is_down_are_those_of_a_real_one() {
     // A changed setting changes the state with the next timer only (ST-1).
     console.pause_ms = 150;
     console.wait_until(10);
-    let (mut node, mut minority, mut expected) = (1, false, Vec::new());
+    let mut node = 1;
+    let mut minority = false;
+    let mut expected = Vec::new();
     for (command, reply) in exchanges(&read("tests/data/golden/10_clusterdown.txt")) {
         let Some(reply) = reply else {
             node = if command.starts_with("# n1 still believes") { 2 } else { 1 };

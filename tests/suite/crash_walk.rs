@@ -48,8 +48,11 @@ fn run(policy: &str, trap: Option<DiskTrap>) -> CrashRun {
     if let Some(trap) = trap {
         engine.parts().0.set_crash_at_disk_operation(N1, trap);
     }
-    let (mut died_ns, mut exited, mut restarted) = (None, false, None);
-    let (mut history, mut checks) = (Vec::new(), Checks::new(Setup::default()));
+    let mut died_ns = None;
+    let mut exited = false;
+    let mut restarted = None;
+    let mut history = Vec::new();
+    let mut checks = Checks::new(Setup::default());
     checks.tick(&engine.parts().0.at(0));
     let end = Nanos::from_millis(END_MS);
     while engine.next_at().is_some_and(|at| at <= end) {
@@ -85,7 +88,8 @@ pub(crate) fn observe(
     world: &mut World,
     now_ns: u64,
 ) -> Vec<Record> {
-    let (operations, records) = (world.take_operations(), world.take_records());
+    let operations = world.take_operations();
+    let records = world.take_records();
     checks.observe_operations(&operations, &world.at(now_ns));
     (0..records.len()).for_each(|index| checks.observe(&records, index, &world.at(now_ns)));
     history.extend(operations);

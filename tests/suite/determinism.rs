@@ -34,7 +34,8 @@ fn a_second_run_in_the_same_process_is_the_same_and_so_is_one_that_keeps_every_r
     let chosen: Vec<usize> = (0..SCENARIOS.len()).step_by(SOME).collect();
     let again = on_threads(2, &chosen, |index| SCENARIOS[*index].run(Keep::All));
     for (index, second) in chosen.into_iter().zip(&again) {
-        let (name, first) = (&SCENARIOS[index].name, &RUNS[index]);
+        let name = &SCENARIOS[index].name;
+        let first = &RUNS[index];
         assert_eq!(first.fingerprint, second.fingerprint, "{name}");
         assert_eq!(first.verdict, second.verdict, "{name}");
         assert_eq!((first.events, first.messages), (second.events, second.messages), "{name}");
@@ -127,7 +128,8 @@ fn a_plan_does_not_depend_on_clients_and_a_longer_one_begins_like_a_shorter_one(
     let begins = |entries: &[rcsim_scenario::Entry]| {
         entries.iter().map(|entry| entry.when.clone()).collect::<Vec<_>>()
     };
-    let (short, long) = (begins(&plan), begins(&longer));
+    let short = begins(&plan);
+    let long = begins(&longer);
     assert_eq!(
         short[..short.len() - 1],
         long[..short.len() - 1],
@@ -189,7 +191,8 @@ fn without_a_later_fault_everything_before_it_is_as_it_was() {
     };
     let one = parse(&text(""), "one.json");
     let two = parse(&text(r#", { "at": "15s", "pause": "n2", "for": "3s" }"#), "two.json");
-    let (one, two) = (story_until(&one, 15_000_000_000), story_until(&two, 15_000_000_000));
+    let one = story_until(&one, 15_000_000_000);
+    let two = story_until(&two, 15_000_000_000);
     assert!(one.len() > 20, "a failover is told");
     assert_eq!(one, two);
 }

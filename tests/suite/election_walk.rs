@@ -53,7 +53,8 @@ fn run(place: Place, seed: u64, trap: Option<DiskTrap>) -> ElectionRun {
         engine.parts().0.set_crash_at_disk_operation(place, trap);
     }
     let mut run = ElectionRun::default();
-    let (mut stood, mut won) = (false, Epoch::ZERO);
+    let mut stood = false;
+    let mut won = Epoch::ZERO;
     let end = Nanos::from_millis(END_MS);
     while engine.next_at().is_some_and(|at| at <= end) {
         engine.step();
@@ -103,7 +104,8 @@ fn walk(place: Place, seed: u64) -> (u64, u64) {
     let told = whole.announced;
     assert!(told.vote > Epoch::ZERO || told.config > Epoch::ZERO, "there is an election: {told:?}");
     let mut torn = 0;
-    let (mut died, mut failures) = (0, Vec::new());
+    let mut died = 0;
+    let mut failures = Vec::new();
     for operation in 1..=whole.operations {
         for power in [false, true] {
             let run = run(place, seed, Some(DiskTrap { operation, power }));
@@ -129,7 +131,8 @@ fn walk(place: Place, seed: u64) -> (u64, u64) {
 #[test]
 #[ignore = "slow"]
 fn lp_4_a_voter_and_a_winner_know_after_a_crash_what_they_announced() {
-    let (voter, winner) = (Place(1), Place(3));
+    let voter = Place(1);
+    let winner = Place(3);
     let walks = (1..=3).flat_map(|seed| [walk(voter, seed), walk(winner, seed)]);
     let (torn, losses) = walks.fold((0, 0), |(torn, losses), walk| (torn + walk.0, losses + walk.1));
     assert!(

@@ -26,7 +26,8 @@ fn synced_writes(concurrency: u32) -> u64 {
 /// A disk with an fsync of 11 ms let a real server answer 88 writes a second to one client, and 1,034 to twenty.
 #[test]
 fn lp_6_one_fsync_is_for_all_replies_of_a_turn() {
-    let (one, twenty) = (synced_writes(1), synced_writes(20));
+    let one = synced_writes(1);
+    let twenty = synced_writes(20);
     assert!((850..=920).contains(&one), "{one} writes in 10 s");
     assert!((880 * 10..=1_190 * 10).contains(&twenty), "{twenty} writes in 10 s");
 }
@@ -55,7 +56,8 @@ fn lp_8_a_timer_that_ticks_once_a_second_makes_everything_late() {
         promoted.sort_unstable();
         (failed[20], promoted[20])
     };
-    let ((fail_10, promoted_10), (fail_1, promoted_1)) = (medians(10), medians(1));
+    let (fail_10, promoted_10) = medians(10);
+    let (fail_1, promoted_1) = medians(1);
     assert!((1_190..=1_610).contains(&fail_10), "FAIL after {fail_10} ms");
     assert!((2_040..=2_760).contains(&promoted_10), "promotion after {promoted_10} ms");
     assert!((2_380..=3_220).contains(&fail_1), "hz 1: FAIL after {fail_1} ms");

@@ -85,7 +85,8 @@ fn atomic_slot_migration_is_drawn_for_the_versions_that_have_it() {
 
 #[test]
 fn a_missing_rule_does_not_change_what_is_drawn() {
-    let (faithful, broken) = (template("{}"), template(r#"{ "without": ["data-age"] }"#));
+    let faithful = template("{}");
+    let broken = template(r#"{ "without": ["data-age"] }"#);
     for seed in 1..=20 {
         let mut drawn = plan(&broken, seed);
         drawn.cluster.without = faithful.cluster.without;
@@ -122,7 +123,8 @@ fn a_drawn_scenario_runs_the_same_from_its_file() {
 #[test]
 #[ignore = "slow"]
 fn with_all_rules_the_first_seeds_pass() {
-    let (scenario, seeds) = (template("{}"), Vec::from_iter(1..=120));
+    let scenario = template("{}");
+    let seeds = Vec::from_iter(1..=120);
     let failed = on_threads(2, &seeds, |seed| {
         (run(&scenario, &options(*seed)).verdict != Verdict::Passed).then_some(*seed)
     });

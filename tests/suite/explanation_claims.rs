@@ -136,7 +136,8 @@ fn requests(run: &Summary) -> Vec<(ExplanationRequest<'static>, Option<Place>, u
 
 /// The verdict names exactly the nodes that are alone, and no master that has a replica or replica that has a link.
 fn wrong_membership(run: &Summary, truth: &Truth) -> Vec<String> {
-    let (said, end) = (Membership::of(run), truth.at(run.sim_ns));
+    let said = Membership::of(run);
+    let end = truth.at(run.sim_ns);
     let running =
         || (0..).map(Place).zip(&end.nodes).filter_map(|(place, node)| Some((place, node.as_ref()?)));
     let alone: Vec<Place> = running().filter(|(_, node)| node.known == 1).map(|(place, _)| place).collect();

@@ -63,7 +63,9 @@ fn every_finding_goes_back_to_the_timeline() {
             .map(|finding| (finding.id.clone(), begins_elsewhere(&run, finding)))
             .collect::<Vec<_>>()
     });
-    let (mut wrong, mut count, mut elsewhere) = (String::new(), 0, BTreeSet::new());
+    let mut wrong = String::new();
+    let mut count = 0;
+    let mut elsewhere = BTreeSet::new();
     for (committed, findings) in with_findings.iter().zip(explained) {
         count += findings.len();
         for (id, strange) in findings {

@@ -119,7 +119,9 @@ fn lines(reply: &Reply) -> Vec<String> {
 #[test]
 fn dv_60_every_reply_is_that_of_a_real_master() {
     let transcript = read("tests/data/golden/redis-8.6.3/atomic_migration.txt");
-    let (mut stage, mut compared, mut tasks) = (TranscriptCluster::new(), 0, TASKS.into_iter());
+    let mut stage = TranscriptCluster::new();
+    let mut compared = 0;
+    let mut tasks = TASKS.into_iter();
     let mut transcript = transcript.lines().peekable();
     while let Some(line) = transcript.next() {
         if line.starts_with("# owner changed") {

@@ -29,7 +29,8 @@ fn the_real_redis_cli_makes_a_cluster_moves_slots_and_finds_all_well() {
     scenario.cluster.formed = false;
     let mut gateway = Gateway::open(&scenario, 1, 0, Pace::times(5)).expect("some ports are free");
     let nodes: Vec<String> = gateway.ports().map(|(_, port)| format!("127.0.0.1:{port}")).collect();
-    let (first, port) = (nodes[0].clone(), nodes[0].rsplit(':').next().expect("a port").to_owned());
+    let first = nodes[0].clone();
+    let port = nodes[0].rsplit(':').next().expect("a port").to_owned();
 
     let create = format!("--cluster create {} --cluster-replicas 1 --cluster-yes", nodes.join(" "));
     assert!(run(&mut gateway, &words(&create)).contains("[OK] All 16384 slots covered."));

@@ -92,7 +92,8 @@ impl SixNodes {
     /// Says it on a connection of its own; the last reply.
     fn once(&mut self, name: &str, commands: &[&Command]) -> Reply {
         self.next += 1;
-        let (party, connection) = (self.bench.party(name), self.next);
+        let party = self.bench.party(name);
+        let connection = self.next;
         self.bench.open(party, connection);
         let replies: Vec<Reply> =
             commands.iter().map(|command| self.say(name, connection, command)).collect();
@@ -173,7 +174,8 @@ fn rd_redirections_are_those_of_real_nodes() {
 #[test]
 fn mig_5_a_slot_on_its_way_answers_as_between_real_nodes() {
     let mut stage = SixNodes::new();
-    let (mut was_discarded, mut is_finishing) = (false, false);
+    let mut was_discarded = false;
+    let mut is_finishing = false;
     // The destination, the source, and the third node are told, asked, and shown.
     let mut finish = ["n2", "n3", "n3", "n3", "n2", "n1", "n1", "n3", "n2"].into_iter();
     for piece in transcript("07_migration_ask_tryagain") {

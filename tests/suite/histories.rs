@@ -114,7 +114,10 @@ fn a_history_in_edn_is_read_back_and_every_process_does_one_thing_at_a_time() {
     rcsim_report::write_history_edn(&mut bytes, &summary).expect("a vector takes everything");
     let text = String::from_utf8(bytes).expect("EDN is text");
     let mut busy = std::collections::BTreeMap::new();
-    let (mut retired, mut ended, mut last_ns, mut lines) = (BTreeSet::new(), 0, 0, 0_i64);
+    let mut retired = BTreeSet::new();
+    let mut ended = 0;
+    let mut last_ns = 0;
+    let mut lines = 0_i64;
     for line in text.lines() {
         let map = edn_map(line);
         assert_eq!(map["index"], Value::Integer(lines));

@@ -26,7 +26,8 @@ fn unexplained<'a>(scenario: &'a Scenario, run: &'a Summary) -> impl Iterator<It
 /// A committed scenario as it is, or, if it says when its append-only files are synced, with each answer to that; with the
 /// command that runs it.
 fn variations(committed: &Committed) -> Vec<(String, Scenario)> {
-    let (scenario, command) = (&committed.scenario, format!("rcsim run {}", committed.name));
+    let scenario = &committed.scenario;
+    let command = format!("rcsim run {}", committed.name);
     let Some(policy) = scenario.cluster.settings.iter().position(|(name, _)| name == "appendfsync") else {
         return vec![(command, scenario.clone())];
     };

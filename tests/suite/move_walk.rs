@@ -155,7 +155,9 @@ fn keys_at(world: &dyn WorldView, place: Place) -> usize {
 fn stage(world: &dyn WorldView) -> MoveStage {
     let node = |place: u32| world.node(Place(place)).expect("all nodes run before somebody dies");
     let slot = Slot::new(0).expect("it is a slot");
-    let (source, target, other) = (node(0), node(1), node(2));
+    let source = node(0);
+    let target = node(1);
+    let other = node(2);
     let owner_is_target = |it: &dyn NodeView| it.owner(slot) == Some(target.me());
     let text = match (!target.importing().is_empty(), !source.migrating().is_empty()) {
         _ if owner_is_target(other) && owner_is_target(source) => {
@@ -438,7 +440,8 @@ fn mig_10_keys_are_out_of_sight_after_a_failover_only() {
     for (death, moments) in WALK.iter() {
         let hidden: usize = moments.iter().map(|(_, _, after)| after.meanwhile.hidden).sum();
         let stuck: usize = moments.iter().map(|(_, _, after)| after.meanwhile.stuck).sum();
-        let (source, target) = (*death == Death::SourceForLong, *death == Death::TargetForLong);
+        let source = *death == Death::SourceForLong;
+        let target = *death == Death::TargetForLong;
         assert_eq!((hidden > 0, stuck > 0), (source, target), "{death:?}");
     }
 }

@@ -61,7 +61,8 @@ fn the_examples_work_in_a_crate_outside_of_the_workspace() {
         .current_dir(&home)
         .output()
         .expect("cargo is there");
-    let (out, err) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+    let out = String::from_utf8_lossy(&output.stdout);
+    let err = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "{out}\n{err}");
     for example in EXAMPLES {
         assert!(err.contains(&format!("tests/{example}.rs")), "{example} was run: {err}");

@@ -121,7 +121,8 @@ fn real_and_simulated_masters_fail_and_are_replaced_by_each_other() {
         order(&cluster, &format!("crash {name}"));
         wait_until("a real replica takes over", || replication(real[index].port, "role") == "master");
         order(&cluster, &format!("restart {name}"));
-        let (old, new) = (simulated[index], real[index].port);
+        let old = simulated[index];
+        let new = real[index].port;
         wait_until("the old master has the data of its real successor", || has_whole_stream(old, new));
     }
 

@@ -73,7 +73,8 @@ fn a_case_built_by_hand_is_judged_beyond_its_until_and_so_is_its_saved_scenario(
 #[ignore = "needs server binaries"]
 fn binary_cases_are_judged_beyond_their_until_and_can_fail() {
     for path in crate::binaries::binaries() {
-        let (servers, mut case) = (Servers::all(path).expect("the binary can be simulated"), short_case());
+        let servers = Servers::all(path).expect("the binary can be simulated");
+        let mut case = short_case();
         let run = strategies::hold_with(&case, &servers).expect("it recovers");
         assert_eq!(run.summary.judgement().why_unjudged("L5"), None);
         case.scenario = dead_master("yes");

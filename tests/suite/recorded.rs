@@ -60,7 +60,8 @@ pub(crate) fn transcript(name: &str) -> Vec<TranscriptPiece> {
 
 /// All pieces of a transcript, in order.
 fn pieces(transcript: &str) -> Vec<TranscriptPiece> {
-    let (mut pieces, mut lines) = (Vec::new(), transcript.lines());
+    let mut pieces = Vec::new();
+    let mut lines = transcript.lines();
     while let Some(line) = lines.next() {
         if let Some(command) = line.strip_prefix("> ") {
             let reply = reply_in(lines.next().expect("a command has a reply"));
@@ -192,7 +193,8 @@ fn indented(reply: &Reply, column: usize) -> String {
 fn unquoted(text: &str) -> Vec<u8> {
     let quote = text.chars().next().expect("a quoted string");
     let inner = text.strip_prefix(quote).and_then(|text| text.strip_suffix(quote)).expect("a quoted string");
-    let (mut bytes, mut characters) = (Vec::new(), inner.chars());
+    let mut bytes = Vec::new();
+    let mut characters = inner.chars();
     while let Some(character) = characters.next() {
         match character {
             '\\' => bytes.push(match characters.next() {

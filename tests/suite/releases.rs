@@ -44,7 +44,8 @@ fn reference_release(version: Version) -> Release {
 #[test]
 #[ignore = "slow"]
 fn each_version_prints_what_its_release_printed() {
-    let (paths, mut differences) = (files(FOLDER, ".json"), Vec::new());
+    let paths = files(FOLDER, ".json");
+    let mut differences = Vec::new();
     assert!(paths.len() > 20, "{paths:?}");
     for (path, (version, name, _)) in
         paths.iter().flat_map(|path| Version::ALL.iter().map(move |it| (path, it)))

@@ -56,7 +56,8 @@ fn collect(folder: &Path, ending: &str, found: &mut Vec<PathBuf>) {
 fn no_manifest_hides_a_test() {
     let mut hidden = Vec::new();
     for manifest in files("crates", "Cargo.toml") {
-        let (folder, text) = (manifest.trim_end_matches("/Cargo.toml"), read(&manifest));
+        let folder = manifest.trim_end_matches("/Cargo.toml");
+        let text = read(&manifest);
         let is_off = |key: &str| text.contains(&format!("\n{key} = false\n"));
         for path in files(&format!("{folder}/src"), ".rs") {
             let source = read(&path);
@@ -68,7 +69,8 @@ fn no_manifest_hides_a_test() {
             }
         }
         if is_off("autotests") {
-            let (tests, library) = (format!("{folder}/tests/"), read(&format!("{folder}/src/lib.rs")));
+            let tests = format!("{folder}/tests/");
+            let library = read(&format!("{folder}/src/lib.rs"));
             for path in files(&tests, ".rs") {
                 let module = path[tests.len()..].split(['/', '.']).next().unwrap_or_default();
                 if !library.contains(&format!("    mod {module};")) {
@@ -82,7 +84,8 @@ fn no_manifest_hides_a_test() {
 
 #[test]
 fn ci_runs_every_tier_and_the_test_command_of_the_readme() {
-    let (ci, guide) = (read(".ci/run"), read("CONTRIBUTING.md"));
+    let ci = read(".ci/run");
+    let guide = read("CONTRIBUTING.md");
     for path in [files("crates", ".rs"), files("tests", ".rs")].concat() {
         for line in read(&path).lines().filter(|line| line.trim_start().starts_with("#[ignore")) {
             let tier = line.split('"').nth(1).unwrap_or_default();
@@ -102,7 +105,8 @@ fn ci_runs_every_tier_and_the_test_command_of_the_readme() {
 #[test]
 fn a_published_crate_has_the_licences_and_no_link_that_breaks_on_crates_io() {
     for manifest in files("crates", "Cargo.toml") {
-        let (folder, text) = (root().join(manifest.trim_end_matches("Cargo.toml")), read(&manifest));
+        let folder = root().join(manifest.trim_end_matches("Cargo.toml"));
+        let text = read(&manifest);
         if text.contains("\npublish = false") {
             continue;
         }

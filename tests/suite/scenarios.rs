@@ -14,7 +14,8 @@ fn every_committed_scenario_passes() {
     let mut failures = String::new();
     for (committed, run) in SCENARIOS.iter().zip(&*RUNS) {
         if run.verdict != Verdict::Passed {
-            let (name, verdict) = (&committed.name, run.verdict.name());
+            let name = &committed.name;
+            let verdict = run.verdict.name();
             writeln!(failures, "{name} --seed {}: {verdict}", committed.seed).expect("text");
             for finding in run.findings.iter().filter(|finding| finding.known_as.is_none()) {
                 writeln!(failures, "    {} at {} ns: {}", finding.id, finding.at_ns, finding.text)

@@ -64,8 +64,12 @@ fn run(policy: &str, trap: Option<DiskTrap>) -> (u64, bool, usize, Vec<String>) 
     if let Some(trap) = trap {
         engine.parts().0.set_crash_at_disk_operation(N1, trap);
     }
-    let (mut died_ns, mut history, mut wrong) = (None, Vec::new(), Vec::new());
-    let (mut is_back, mut held, mut checks) = (false, 0, Checks::new(Setup::default()));
+    let mut died_ns = None;
+    let mut history = Vec::new();
+    let mut wrong = Vec::new();
+    let mut is_back = false;
+    let mut held = 0;
+    let mut checks = Checks::new(Setup::default());
     checks.tick(&engine.parts().0.at(0));
     let end = Nanos::from_millis(END_MS);
     while engine.next_at().is_some_and(|at| at <= end) {
@@ -139,7 +143,9 @@ fn compare(
 fn walk(policy: &str, stride: usize) {
     let (operations, died, ..) = run(policy, None);
     assert!(operations > 30 && !died, "{policy}: {operations}");
-    let (mut deaths, mut most, mut failures) = (0, 0, Vec::new());
+    let mut deaths = 0;
+    let mut most = 0;
+    let mut failures = Vec::new();
     for operation in (1..=operations).step_by(stride) {
         for power in [false, true] {
             let (_, died, held, wrong) = run(policy, Some(DiskTrap { operation, power }));

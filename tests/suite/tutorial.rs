@@ -188,12 +188,14 @@ fn masked(line: &str) -> String {
 #[ignore = "slow"]
 fn every_step_of_the_tutorial_prints_what_redis_prints() {
     let simulated = simulated_steps();
-    let (real_names, names) = (NodeNames::of(&REAL), NodeNames::of(&simulated));
+    let real_names = NodeNames::of(&REAL);
+    let names = NodeNames::of(&simulated);
     assert!(REAL.len() >= 20, "the transcript holds the whole tutorial");
     for (real, step) in REAL.iter().zip(&simulated) {
         let command = names.put(&step.command);
         assert_eq!(command, real_names.put(&real.command), "the lesson takes the steps of the transcript");
-        let (text, expected) = (settled(&step.text, &names), settled(&real.text, &real_names));
+        let text = settled(&step.text, &names);
+        let expected = settled(&real.text, &real_names);
         assert!(text == expected, "{command}\n--- Redis\n{expected}--- rcsim\n{text}---");
         assert_eq!(step.exit, real.exit, "{command}");
     }

@@ -155,7 +155,8 @@ fn a_failover_takes_as_long_as_the_delays_of_the_version_say() {
         let timeline = r#""timeline": [ { "at": "2s", "crash": "n1" } ], "until": "8s""#;
         let summary = run(version, "", timeline);
         let failover = &summary.failovers[0];
-        let (scheduled, promoted) = (failover.first_fail_ms, failover.promoted_ms);
+        let scheduled = failover.first_fail_ms;
+        let promoted = failover.promoted_ms;
         (promoted.expect("a winner").0 - scheduled.expect("a FAIL").0) / 1000
     };
     assert!(REDIS.into_iter().all(|version| (500..1_200).contains(&delay(version))));
@@ -323,7 +324,8 @@ fn dv_53_a_heartbeat_tells_of_as_many_nodes_as_the_setting_says() {
         bytes / messages
     };
     // A header, a shard id, and 104 bytes for each node.
-    let (few, all) = (mean(""), mean(r#""cluster-message-gossip-perc": 100"#));
+    let few = mean("");
+    let all = mean(r#""cluster-message-gossip-perc": 100"#);
     assert!(all - few > 13 * 104 && all - few <= 15 * 104, "{few} {all}");
 }
 

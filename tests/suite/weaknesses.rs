@@ -64,7 +64,8 @@ fn dv_5_the_report_of_a_replaced_master_is_not_named_after_a_weakness_that_valke
 fn committed_scenarios_of_one_version_show_only_weaknesses_of_that_version() {
     let mut seen = 0;
     for (committed, summary) in SCENARIOS.iter().zip(&*RUNS) {
-        let (version, text) = (committed.scenario.cluster.version, committed.scenario.to_json());
+        let version = committed.scenario.cluster.version;
+        let text = committed.scenario.to_json();
         if versions::all().any(|other| other != version && text.contains(other.name())) {
             continue;
         }
@@ -190,8 +191,8 @@ fn a_replica_has_the_data_of_a_master_that_is_down_when_the_run_begins() {
             let myself = if node == me { "myself," } else { "" };
             format!(r#""{} 172.20.0.{node}:6379@16379 {myself}{}""#, id(node), roles[node - 1])
         };
-        let (lines, down) =
-            ([1, 2, 3, 4].map(line).join(", "), if me == 1 { r#", "down-for": "1s""# } else { "" });
+        let lines = [1, 2, 3, 4].map(line).join(", ");
+        let down = if me == 1 { r#", "down-for": "1s""# } else { "" };
         format!(
             r#"{{ "name": "n{me}", "address": "172.20.0.{me}", "nodes-conf": [{lines}, "vars currentEpoch 3 lastVoteEpoch 0"]{down} }}"#
         )

@@ -79,7 +79,8 @@ impl NodeActivity {
         let has_subcommand = |command: &Command| CONTAINERS.iter().any(|name| command.is(0, name));
         // Pipelines often repeat one command.
         for run in commands.chunk_by(|one, next| one.name() == next.name() && !has_subcommand(one)) {
-            let (command, mut buffer) = (&run[0], [b' '; 2 * MAX_WORD + 1]);
+            let command = &run[0];
+            let mut buffer = [b' '; 2 * MAX_WORD + 1];
             let words = command.words().take(1 + usize::from(has_subcommand(command)));
             let name = join_in_upper_case(words, &mut buffer).unwrap_or(OTHER);
             count(&mut self.commands, name, run.len() as u64, &|| rcsim::keys_of(command).is_some());

@@ -79,7 +79,8 @@ impl Gateway {
         while !self.is_ready() {
             self.turn()?;
         }
-        let (nodes, order_port) = (self.node_addresses(), self.order_address());
+        let nodes = self.node_addresses();
+        let order_port = self.order_address();
         let is_stopped = Arc::new(AtomicBool::new(false));
         let stop = Arc::clone(&is_stopped);
         let thread = std::thread::Builder::new().name("rcsim-gateway".to_owned()).spawn(move || {
@@ -130,7 +131,8 @@ impl BackgroundGateway {
         let mut request = Vec::new();
         Command::new(["RCSIM", order]).write_resp(&mut request);
         socket.write_all(&request)?;
-        let (mut decoder, mut bytes) = (ReplyDecoder::default(), [0; 4096]);
+        let mut decoder = ReplyDecoder::default();
+        let mut bytes = [0; 4096];
         loop {
             let invalid = |error| io::Error::new(io::ErrorKind::InvalidData, error);
             match decoder.decode().map_err(invalid)? {

@@ -96,7 +96,8 @@ impl ClientLog {
         if let Received::Reply(_, Reply::Error(text)) = received {
             activity.count_error(text);
         }
-        let (node, mut is_redirection) = (&activity.node, false);
+        let node = &activity.node;
+        let mut is_redirection = false;
         let (symbol, what, why) = match received {
             Received::Opened(_) => (Symbol::Rest, format!("connect to {node}"), String::new()),
             Received::Refused(_) => (Symbol::Down, format!("cannot connect to {node}"), String::new()),

@@ -36,7 +36,8 @@ pub(crate) struct GatewayClients {
 impl GatewayClients {
     /// None yet. Tokens below `first_token` belong to others.
     pub(crate) fn new(first_token: usize) -> GatewayClients {
-        let (all, tokens) = (BTreeMap::new(), BTreeMap::new());
+        let all = BTreeMap::new();
+        let tokens = BTreeMap::new();
         GatewayClients {
             all,
             tokens,
@@ -57,7 +58,8 @@ impl GatewayClients {
         connection: Option<u32>,
         registry: &Registry,
     ) -> std::io::Result<()> {
-        let (mut client, token) = (ClientConnection::new(socket, connection), self.next_token);
+        let mut client = ClientConnection::new(socket, connection);
+        let token = self.next_token;
         client.register(Token(token), registry)?;
         self.next_token += 1;
         self.tokens.extend(connection.map(|connection| (connection, token)));

@@ -92,7 +92,8 @@ impl Gateway {
             }
         }
         for (entry, later) in entries {
-            let (index, counted_from) = (self.simulation.plan().len(), self.timed_orders.counted_from());
+            let index = self.simulation.plan().len();
+            let counted_from = self.timed_orders.counted_from();
             let only_loses_reply = entry.get(LOSE_REPLY).is_some();
             let added = self.add_entry(OrderedEntry::of(entry));
             // It is no fault yet.

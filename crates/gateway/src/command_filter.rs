@@ -32,7 +32,8 @@ impl CommandFilter {
 
     /// The `when` of an order.
     pub(crate) fn to_json(&self, nth: u64) -> Value {
-        let (key, nth) = (&self.key, Some(nth).filter(|nth| *nth != 1));
+        let key = &self.key;
+        let nth = Some(nth).filter(|nth| *nth != 1);
         without_nulls(json!({ "command": self.name, "key": key, "key-prefix": self.key_prefix, "nth": nth }))
     }
 

@@ -128,8 +128,8 @@ impl Gateway {
     pub(crate) fn heal_connections(&mut self) {
         let faults = &mut self.connection_faults;
         faults.is_truncating = false;
-        let (splitting, dropping) =
-            (std::mem::take(&mut faults.splitting), std::mem::take(&mut faults.dropping));
+        let splitting = std::mem::take(&mut faults.splitting);
+        let dropping = std::mem::take(&mut faults.dropping);
         if !splitting.is_empty() {
             self.tell(Symbol::Up, "get whole replies again".to_owned(), "heal");
         }

@@ -156,7 +156,8 @@ impl Gateway {
         // A heal that has already acted must not end the fault of this order.
         self.follow_awaited_heals();
         let accepting_before = self.ports.accepting_instead();
-        let (awaits_command, changes_replies) = (change.awaits_command(), change.changes_replies());
+        let awaits_command = change.awaits_command();
+        let changes_replies = change.changes_replies();
         let is_fault = change.is_fault_outside_timeline();
         let now_ns = self.simulation.now().as_nanos();
         self.watch_clients(true);
@@ -295,7 +296,8 @@ impl Gateway {
         }
         let defaults = Defaults { id, must_fire: acts_unseen.then_some(false), ..Defaults::default() };
         let addition = self.read_entry(&entry, defaults)?;
-        let (id, acts_now) = (addition.entries[0].id.clone(), matches!(first.when, When::At(_)));
+        let id = addition.entries[0].id.clone();
+        let acts_now = matches!(first.when, When::At(_));
         let exit = first.action.program().and_then(|program| program.exit).filter(|_| acts_now);
         // Earlier warnings are not about this action.
         if let Some(servers) = &mut self.real_servers {
@@ -328,7 +330,8 @@ impl Gateway {
             Action::Stop { who: Target::Node(name), .. } => Some(name.clone()),
             _ => None,
         });
-        let (mut names, nodes) = (stopped.collect::<Vec<_>>(), self.simulation.nodes());
+        let mut names = stopped.collect::<Vec<_>>();
+        let nodes = self.simulation.nodes();
         names.shared_sort_by_key(|name| nodes.iter().any(|node| node.name == *name && node.role == "master"));
         names
     }

@@ -217,7 +217,8 @@ impl Gateway {
             servers.send(&mut self.simulation, self.poll.registry())?;
         }
         self.update_ports();
-        let (simulation, client) = (&mut self.simulation, self.external_client);
+        let simulation = &mut self.simulation;
+        let client = self.external_client;
         // A client that never reads is closed, as at an output buffer limit, before it fills the machine.
         let most =
             self.memory.as_ref().map_or(u64::MAX, |memory| memory.most_unread(self.clients.unsent_bytes()));
@@ -234,7 +235,8 @@ impl Gateway {
 
     /// Waits for sockets, or only polls them if there is other work.
     fn poll_sockets(&mut self, longest: Duration) -> Result<(), GatewayError> {
-        let (now_ns, is_client_waiting) = (self.simulation.now().as_nanos(), self.clients.any_is_waiting());
+        let now_ns = self.simulation.now().as_nanos();
+        let is_client_waiting = self.clients.any_is_waiting();
         let is_busy = self.is_fast_forwarding()
             || self.clients.any_is_active()
             || !self.order_queue.is_empty()
@@ -269,7 +271,9 @@ impl Gateway {
 
     /// A node that is paused, has no power or is cut off cannot answer a client's FIN with its own.
     fn finish_half_closed(&mut self) {
-        let (simulation, log, client) = (&self.simulation, &self.client_log, self.external_client);
+        let simulation = &self.simulation;
+        let log = &self.client_log;
+        let client = self.external_client;
         self.clients.finish_half_closed(&|connection| {
             let place = log.place_of(connection);
             simulation.look().process(place) == Process::Paused
@@ -439,7 +443,8 @@ impl Gateway {
             _ if !self.order_queue.is_empty() => return self.run_until_input_has_arrived(),
             _ => self.pace.due_ns(now_ns, self.clients.any_is_waiting()),
         };
-        let (mut steps, is_paced) = (0_u32, self.is_pacing_order());
+        let mut steps = 0_u32;
+        let is_paced = self.is_pacing_order();
         while let Some(next_ns) = self.simulation.next_at().map(Span::as_nanos) {
             let lead_ns = if self.clients.any_is_waiting() { lead_ns } else { 0 };
             if next_ns > due_ns.saturating_add(lead_ns) {
@@ -530,7 +535,8 @@ impl Gateway {
 
     /// Passes on a reply unless an injected one replaces it.
     fn deliver_with_injection(&mut self, received: Received) {
-        let (connection, now_ns) = (received.connection(), self.simulation.now().as_nanos());
+        let connection = received.connection();
+        let now_ns = self.simulation.now().as_nanos();
         let Some(token) = self.clients.token_of(connection) else { return };
         if let Some(injected) = self.injections.take_reply_instead_of(&received) {
             self.exposure.note_disturbance(now_ns);

@@ -105,8 +105,11 @@ impl ReplyOrder {
 
 impl fmt::Display for ReplyOrder {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (when, only_open) = (self.filter.to_json(self.nth), self.only_open.then_some(true));
-        let (node, count, reply) = (&self.node, self.count, &self.reply.text);
+        let when = self.filter.to_json(self.nth);
+        let only_open = self.only_open.then_some(true);
+        let node = &self.node;
+        let count = self.count;
+        let reply = &self.reply.text;
         let json =
             json!({ "when": when, "node": node, "count": count, "reply": reply, "only-open": only_open });
         without_nulls(json).fmt(f)

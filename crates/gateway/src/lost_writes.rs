@@ -55,8 +55,8 @@ impl Gateway {
 
     /// The lost writes that are known, and why there may be more.
     fn known_lost_writes(&mut self) -> (Vec<LostWrite>, Option<String>) {
-        let ((missing, forgotten_until), names) =
-            (self.simulation.missing_real_writes(), self.simulation.names());
+        let (missing, forgotten_until) = self.simulation.missing_real_writes();
+        let names = self.simulation.names();
         let acknowledged =
             missing.into_iter().filter(|it| it.earlier_replies < self.client_log.reply_count(it.connection));
         let lost = acknowledged.map(|write| LostWrite {

@@ -35,7 +35,8 @@ impl Gateway {
         let master = master.map(|place| self.name_of(place).to_owned());
         let members = self.members_to_join(1)?;
         let node = self.start_empty_node()?;
-        let (name, role) = (node.name.clone(), master.as_ref().map(|master| format!(" replica-of {master}")));
+        let name = node.name.clone();
+        let role = master.as_ref().map(|master| format!(" replica-of {master}"));
         let title = format!("add-node {name}{}", role.unwrap_or_default());
         let id = self.start_job(&title, Job::Join { nodes: vec![(node, master)], members });
         Ok(Started::until_end_of(id, 0).answering(Answer::Created(name)))
@@ -44,7 +45,8 @@ impl Gateway {
     /// Adds an empty master with a replica.
     pub(crate) fn add_shard(&mut self) -> Result<Started, String> {
         let members = self.members_to_join(2)?;
-        let (master, replica) = (self.start_empty_node()?, self.start_empty_node()?);
+        let master = self.start_empty_node()?;
+        let replica = self.start_empty_node()?;
         let (name, title) = (master.name.clone(), format!("add-shard {} {}", master.name, replica.name));
         let nodes = vec![(master, None), (replica, Some(name.clone()))];
         Ok(Started::until_end_of(self.start_job(&title, Job::Join { nodes, members }), 0)
@@ -55,7 +57,8 @@ impl Gateway {
     pub(crate) fn remove_node(&mut self, target: &str) -> Result<Started, String> {
         let place = self.single_place(target)?;
         let name = self.name_of(place).to_owned();
-        let (world, ids) = (self.simulation.look(), self.ids_on(place));
+        let world = self.simulation.look();
+        let ids = self.ids_on(place);
         for node in self.members().filter_map(|it| world.node(it)) {
             if ids.iter().any(|id| node.peer(*id).is_some_and(|peer| !peer.slots.is_empty())) {
                 return Err(format!(
@@ -80,7 +83,8 @@ impl Gateway {
                 "slot {slot} is half moved to {to}; finish that first: move-slot {slot} {to}"
             ));
         }
-        let (name, world) = (self.name_of(master).to_owned(), self.simulation.look());
+        let name = self.name_of(master).to_owned();
+        let world = self.simulation.look();
         let view = world.node(master).ok_or(format!("{name} is down"))?;
         let is_replica = |id: &NodeIx| view.peer(*id).is_some_and(|peer| peer.master == Some(view.me()));
         let replicas = view.table().into_iter().filter(is_replica).filter_map(|id| world.place_of(id));
@@ -188,7 +192,8 @@ impl Gateway {
 
     /// The master of the shard in which the target is.
     fn running_master_of(&self, target: &str) -> Result<Place, String> {
-        let (place, world) = (self.single_place(target)?, self.simulation.look());
+        let place = self.single_place(target)?;
+        let world = self.simulation.look();
         let master = world.node(place).and_then(master_of).and_then(|id| world.place_of(id)).unwrap_or(place);
         match self.runs_in_cluster(master) {
             true => Ok(master),

@@ -47,7 +47,8 @@ impl Gateway {
         targets: &[Selector],
         words: Vec<String>,
     ) -> Result<Started, String> {
-        let (mut places, targets) = (self.places_of(targets)?, targets.join(","));
+        let mut places = self.places_of(targets)?;
+        let targets = targets.join(",");
         places.retain(|place| self.simulation.look().process(*place) == Process::Running);
         if places.is_empty() {
             return Err(format!("{targets} selects no running node"));
@@ -59,9 +60,11 @@ impl Gateway {
     }
 
     pub(crate) fn reshard(&mut self, from: &str, to: &str, count: u16) -> Result<Started, String> {
-        let (from, to) = (self.endpoint(from)?, self.endpoint(to)?);
+        let from = self.endpoint(from)?;
+        let to = self.endpoint(to)?;
         let id_of = |node: &Endpoint| format!("$(redis-cli -h {} cluster myid)", node.name);
-        let (from_id, to_id) = (id_of(&from), id_of(&to));
+        let from_id = id_of(&from);
+        let to_id = id_of(&to);
         let text = format!(
             "redis-cli --cluster reshard {} --cluster-from {from_id} --cluster-to {to_id} --cluster-slots {count} --cluster-yes",
             from.name
@@ -79,7 +82,8 @@ impl Gateway {
     }
 
     pub(crate) fn move_slot(&mut self, slot: Slot, to: &str, stops_halfway: bool) -> Result<Started, String> {
-        let (from, to) = (self.endpoint(&format!("master-of:{slot}"))?, self.endpoint(to)?);
+        let from = self.endpoint(&format!("master-of:{slot}"))?;
+        let to = self.endpoint(to)?;
         if let Some((_, other)) =
             self.open_moves().into_iter().find(|(it, other)| *it == slot && *other != to.name)
         {
@@ -144,7 +148,8 @@ impl Gateway {
     }
 
     pub(crate) fn endpoint_of(&self, place: Place) -> Result<Endpoint, String> {
-        let (name, world) = (self.name_of(place).to_owned(), self.simulation.look());
+        let name = self.name_of(place).to_owned();
+        let world = self.simulation.look();
         let password = world.node(place).ok_or(format!("{name} is down"))?.settings().requirepass.clone();
         Ok(Endpoint { port: self.simulation.address_of(place).port(), password, name })
     }

@@ -58,7 +58,8 @@ impl Job {
                 Ok(())
             }
             Job::FailOver { replica, words } => {
-                let (mut node, mut wait) = (Session::open(shell, replica).await?, Wait::new(shell));
+                let mut node = Session::open(shell, replica).await?;
+                let mut wait = Wait::new(shell);
                 node.send(Command::new(&words)).await?;
                 while !node.text(&["INFO", "replication"]).await?.contains("role:master") {
                     wait.pause(&format!("{} has not been promoted", node.node.name)).await?;
@@ -66,8 +67,8 @@ impl Job {
                 Ok(())
             }
             Job::MoveSlot { slot, from, to, stops_halfway } => {
-                let (mut source, mut target) =
-                    (Session::open(shell, from).await?, Session::open(shell, to).await?);
+                let mut source = Session::open(shell, from).await?;
+                let mut target = Session::open(shell, to).await?;
                 migrate_slot(slot, &mut source, &mut target, stops_halfway).await
             }
             Job::Join { nodes, members } => {
@@ -81,8 +82,8 @@ impl Job {
             Job::Leave { master, ids, members } => {
                 let mut members = Session::open_all(shell, members).await?;
                 if let Some((master, heirs)) = master {
-                    let (mut source, heirs) =
-                        (Session::open(shell, master).await?, Session::open_all(shell, heirs).await?);
+                    let mut source = Session::open(shell, master).await?;
+                    let heirs = Session::open_all(shell, heirs).await?;
                     give_away_slots(shell, &mut source, heirs).await?;
                     for member in &mut members {
                         member.await_slots_gone(shell, &source.id, &SlotSet::empty()).await?;
@@ -109,7 +110,9 @@ async fn migrate_slot(
     target: &mut Session,
     stops_halfway: bool,
 ) -> Result<(), String> {
-    let (slot, source_id, target_id) = (&slot.to_string(), &source.id.clone(), &target.id.clone());
+    let slot = &slot.to_string();
+    let source_id = &source.id.clone();
+    let target_id = &target.id.clone();
     target.ask(&["CLUSTER", "SETSLOT", slot, "IMPORTING", source_id]).await?;
     source.ask(&["CLUSTER", "SETSLOT", slot, "MIGRATING", target_id]).await?;
     if stops_halfway {
@@ -133,7 +136,8 @@ async fn migrate_keys(
     source: &mut Session,
     target: &mut Session,
 ) -> Result<(), String> {
-    let (ip, port) = (target.connection.peer().to_string(), target.node.port.to_string());
+    let ip = target.connection.peer().to_string();
+    let port = target.node.port.to_string();
     let password = target.node.password.as_str();
     let auth = if password.is_empty() { Vec::new() } else { vec!["AUTH", password] };
     let head = [vec!["MIGRATE", &ip, &port, "", "0", MIGRATE_TIMEOUT_MS], auth, vec!["KEYS"]].concat();
@@ -203,7 +207,8 @@ async fn join(
         }
     };
     for member in members.iter_mut() {
-        let (ip, port) = (member.connection.peer().to_string(), member.node.port);
+        let ip = member.connection.peer().to_string();
+        let port = member.node.port;
         new.ask(&["CLUSTER", "MEET", &ip, &port.to_string(), &bus_port(port).to_string()]).await?;
     }
     for member in members.iter_mut() {
@@ -351,7 +356,8 @@ impl Session {
             }
         }
         // The end of an import makes the node tell all others at once.
-        let (last, id) = (&last.to_string(), &self.id.clone());
+        let last = &last.to_string();
+        let id = &self.id.clone();
         self.ask(&["CLUSTER", "SETSLOT", last, "IMPORTING", source_id]).await?;
         self.ask(&["CLUSTER", "SETSLOT", last, "NODE", id]).await.map(drop)
     }

@@ -231,7 +231,8 @@ impl Origin {
         let poll = Poll::new().map_err(GatewayError::Poll)?;
         let mut ports = Ports::open(&scenario.node_names(), first, poll.registry())?;
         if let Some(Err(why)) = announcement.map(|it| ports.announce(it)) {
-            let (node, port) = ("the gateway".to_owned(), first.port());
+            let node = "the gateway".to_owned();
+            let port = first.port();
             return Err(GatewayError::Port { node, port, why: io::Error::other(why) });
         }
         Ok((Origin { scenario, seed, starter: None }, ports, poll))
@@ -289,7 +290,8 @@ fn check_reserved_name(scenario: &Scenario) -> Result<(), GatewayError> {
 
 /// An entry that makes a terminal known by its name, and does nothing.
 fn terminal_entry(name: &str) -> Entry {
-    let (terminal, line) = (name.to_owned(), CommandLine::from_words(&[]));
+    let terminal = name.to_owned();
+    let line = CommandLine::from_words(&[]);
     let action = Action::Cli { terminal, line, typed: Vec::new(), exit: None, prints: Vec::new() };
     Entry { id: name.to_owned(), when: When::At(Span::ZERO), action, must_fire: false }
 }

@@ -121,7 +121,8 @@ mod tests {
     #[test]
     fn large_and_small_replies_leave_in_their_order() {
         let replies = [1, LARGE, LARGE - 1, 3 * LARGE, 0].map(|length| Reply::Bulk(vec![b'x'; length]));
-        let (mut output, mut expected) = (OutputBuffer::default(), Vec::new());
+        let mut output = OutputBuffer::default();
+        let mut expected = Vec::new();
         for reply in replies {
             reply.write_resp(RespVersion::Resp2, &mut expected);
             output.add(reply, RespVersion::Resp2);

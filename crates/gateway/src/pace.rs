@@ -299,7 +299,8 @@ mod tests {
 
     #[test]
     fn the_time_of_a_stall_or_of_a_suspension_stays_due_also_after_an_order() {
-        let (mut stalled, mut suspended) = (Pace::times(1), Pace::times(1));
+        let mut stalled = Pace::times(1);
+        let mut suspended = Pace::times(1);
         stalled.since -= Duration::from_secs(3);
         suspended.since_date -= Duration::from_secs(3);
         for mut pace in [stalled, suspended] {

@@ -41,7 +41,8 @@ impl Cutter {
         let stride = length.saturating_sub(1).div_ceil(cuts).max(1);
         // The quotient keeps two alternating replies of one length from each getting only every other offset.
         let first = 1 + round.wrapping_add(round / stride) % stride;
-        let (mut lengths, mut start) = (Vec::new(), 0);
+        let mut lengths = Vec::new();
+        let mut start = 0;
         for end in (first..length).step_by(stride).chain([length]) {
             lengths.push(end - start);
             start = end;
@@ -91,9 +92,11 @@ mod tests {
     #[test]
     fn a_repeated_reply_is_cut_at_every_offset_into_few_pieces() {
         for length in 2..300 {
-            let (mut cutter, mut ends) = (Cutter::default(), BTreeSet::new());
+            let mut cutter = Cutter::default();
+            let mut ends = BTreeSet::new();
             for _ in 0..length / SHORT_CUTS + 1 {
-                let (lengths, mut end) = (cutter.cut(length), 0);
+                let lengths = cutter.cut(length);
+                let mut end = 0;
                 assert!((2..=if length <= SHORT { 4 } else { 8 }).contains(&lengths.len()), "{lengths:?}");
                 for piece in lengths.iter().rev() {
                     end += piece;

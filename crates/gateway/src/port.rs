@@ -29,7 +29,8 @@ impl Port {
     /// Begins to accept connections. The port must not be 0: Linux takes a port that it has chosen itself away from a
     /// socket that stops listening.
     pub(crate) fn open(address: SocketAddr, token: Token, registry: &Registry) -> io::Result<Port> {
-        let (listener, outcome) = (Some(listen(address, token, registry)?), ConnectOutcome::Accepted);
+        let listener = Some(listen(address, token, registry)?);
+        let outcome = ConnectOutcome::Accepted;
         Ok(Port { address, token, listener, outcome, accepts_instead: false, is_readable: false })
     }
 

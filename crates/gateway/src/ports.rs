@@ -73,7 +73,8 @@ impl Ports {
         if first.port() > 0 && usize::from(first.port()) + nodes.len() > usize::from(LAST_PORT) {
             return Err(GatewayError::TooFewPorts { first: first.port() });
         }
-        let (announcement, node_count) = (Announcement::of_ip(own_ip), nodes.len());
+        let announcement = Announcement::of_ip(own_ip);
+        let node_count = nodes.len();
         let (open, used) = Default::default();
         let mut ports = Ports { first, announcement, open, node_count, next_index: 0, used };
         for (index, node) in nodes.iter().map(String::as_str).chain(["the gateway"]).enumerate() {

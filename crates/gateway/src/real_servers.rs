@@ -219,7 +219,9 @@ impl RealServerSockets {
         for token in std::mem::take(&mut self.sendable) {
             let Some(socket) = self.sockets.get_mut(&token) else { continue };
             let is_open = socket.unsent.send(&mut socket.socket);
-            if let Some(connection) = socket.connection.filter(|_| socket.noted != socket.unsent.len()) {
+            if let Some(connection) = socket.connection
+                && socket.noted != socket.unsent.len()
+            {
                 socket.noted = socket.unsent.len();
                 simulation.note_unread_by_real_server(connection, socket.noted as u64);
             }
@@ -271,7 +273,9 @@ impl RealServerSockets {
         registry.register(&mut socket, Token(token), interest).map_err(GatewayError::Poll)?;
         self.tokens.extend(connection.map(|connection| (connection, token)));
         let unknown = (node, Vec::new());
-        let (unsent, noted, closes_when_sent) = (OutputBuffer::default(), 0, false);
+        let unsent = OutputBuffer::default();
+        let noted = 0;
+        let closes_when_sent = false;
         self.sockets
             .insert(token, ServerSocket { socket, connection, unknown, unsent, noted, closes_when_sent });
         self.readable.push_back(token);

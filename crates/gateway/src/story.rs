@@ -60,7 +60,8 @@ impl Story {
 
     /// The reply to `RCSIM EVENTS`: a JSON array.
     pub(crate) fn events(&self, simulation: &Simulation) -> Reply {
-        let (names, faults) = (simulation.names(), simulation.faults());
+        let names = simulation.names();
+        let faults = simulation.faults();
         let events = self.records(simulation);
         let events = events.iter().map(|record| event_to_json(record, &names, &faults));
         Reply::bulk(events.collect::<Value>().to_string())
@@ -102,7 +103,9 @@ impl Story {
         let mut remarks: Vec<String> = remarks.map(|remark| in_line(remark).into_owned()).collect();
         // A served cluster records no past states, so the explanation overlooks a shard that is down as a whole.
         let is_overlooked = name == EventKind::Promoted.name() && explanation.beginnings().is_empty();
-        if let Some(remark) = nodes_without_successor(&summary.nodes).filter(|_| is_overlooked) {
+        if let Some(remark) = nodes_without_successor(&summary.nodes)
+            && is_overlooked
+        {
             remarks = vec![remark];
         }
         let earlier = explanation.happened().then(|| format!("an earlier {name} does not count"));
@@ -141,7 +144,8 @@ fn without_effect(setting: &str) -> String {
 }
 
 fn interesting(mut records: Vec<Record>, simulation: &Simulation) -> Vec<Record> {
-    let (names, faults) = (simulation.names(), simulation.faults());
+    let names = simulation.names();
+    let faults = simulation.faults();
     records.retain(|record| sentence(&record.event, &names, &faults).interest == Interest::Story);
     records.drain(..records.len().saturating_sub(MAX_EVENTS));
     records

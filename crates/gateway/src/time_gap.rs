@@ -77,7 +77,8 @@ impl TimeGap {
         let Some((at, last)) = self.last.replace((RealDeadline::after(Duration::ZERO), sample)) else {
             return;
         };
-        let (real, passed) = (at.overdue(), Duration::from_nanos(sample.now_ns.saturating_sub(last.now_ns)));
+        let real = at.overdue();
+        let passed = Duration::from_nanos(sample.now_ns.saturating_sub(last.now_ns));
         if last.is_outage {
             self.held += real;
             match last.driver {
@@ -98,7 +99,8 @@ impl TimeGap {
 impl Gateway {
     /// Notes the commands that a client has sent to a node.
     pub(crate) fn watch_commands(&mut self, commands: &[Command]) {
-        let (gap, now_ns) = (&mut self.time_gap, self.simulation.now().as_nanos());
+        let gap = &mut self.time_gap;
+        let now_ns = self.simulation.now().as_nanos();
         gap.busy_until = Some(RealDeadline::after(REST));
         gap.has_ttls = gap.has_ttls || (!self.pace.has_machine_date() && commands.iter().any(may_set_ttl));
         // Commands without keys are a library's own: handshakes, pings and requests for the slot map.
@@ -182,8 +184,8 @@ mod tests {
         let mut scenario = default_cluster();
         scenario.network.latency = Distribution::Constant(Span::from_millis(20));
         let mut gateway = Gateway::open(&scenario, 7, 0, Pace::times(1)).expect("there are free ports");
-        let (start, virtual_start) =
-            (RealDeadline::after(Duration::ZERO), gateway.simulation.now().as_nanos());
+        let start = RealDeadline::after(Duration::ZERO);
+        let virtual_start = gateway.simulation.now().as_nanos();
         gateway.pace = Pace::times(1);
         gateway.pace.jump_to(virtual_start);
         let client = 1000;

@@ -33,7 +33,8 @@ pub(crate) struct EventCounts(BTreeMap<&'static str, u64>);
 
 impl EventCounts {
     pub(crate) fn of(simulation: &Simulation) -> EventCounts {
-        let (mut counts, promoted) = (simulation.event_counts().clone(), EventKind::Promoted.name());
+        let mut counts = simulation.event_counts().clone();
+        let promoted = EventKind::Promoted.name();
         counts.insert(promoted, event_count(promoted, simulation));
         EventCounts(counts)
     }

@@ -121,7 +121,8 @@ impl ReferenceStateMachine for Model {
             TestStep::Get { .. } => {}
             TestStep::Cut { shard } => drop(model.cut.insert(*shard)),
             TestStep::Rest => {
-                let (cut, master) = (&model.cut, &model.master);
+                let cut = &model.cut;
+                let master = &model.master;
                 let in_sync = KEYS.iter().filter(|key| !cut.contains(&shard_of(key)));
                 model.replica.extend(in_sync.map(|key| (*key, master[key].clone())));
             }
@@ -209,7 +210,8 @@ fn hold(cases_usually: u32) -> Result<(), String> {
         max_shrink_iters: 5_000,
         ..Config::default()
     };
-    let (cases, steps) = (config.cases, Model::sequential_strategy(1..25));
+    let cases = config.cases;
+    let steps = Model::sequential_strategy(1..25);
     let outcome = TestRunner::new(config.clone()).run(&steps, |(model, steps, seen)| {
         ClusterUnderTest::test_sequential(config.clone(), model, steps, seen);
         Ok(())
@@ -251,7 +253,8 @@ fn an_acknowledged_write_can_be_lost() {
 #[test]
 #[should_panic(expected = "and not {Some(1)}")]
 fn the_property_fails_if_replication_is_broken() {
-    let (mut model, shard) = (Model::empty(), shard_of("a"));
+    let mut model = Model::empty();
+    let shard = shard_of("a");
     let mut cluster = ClusterUnderTest::init_test(&model).reporting_panics(false);
     cluster.act(cut(shard));
     for step in [

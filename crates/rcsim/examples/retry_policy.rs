@@ -117,7 +117,8 @@ fn count_visits(policy: RetryPolicy) -> Program {
     Program::new(move |shell| {
         Box::pin(async move {
             let mut client = RetryingClient::new(shell.clone(), policy);
-            let (mut certain, mut perhaps) = (0, 0);
+            let mut certain = 0;
+            let mut perhaps = 0;
             for _ in 0..VISITS {
                 match client.call(&["INCR", "visits"]).await {
                     Some(_) => certain += 1,

@@ -32,7 +32,8 @@ fn failover(without: Option<Rule>, seed: u64) -> Result<(u64, Vec<Finding>), rcs
     let mut cluster = builder.build()?;
     cluster.run_for(Span::from_secs(5));
     cluster.act(Action::Crash(Target::Node("n1".to_owned())));
-    let (died, heir) = (cluster.now(), cluster.place("n4")?);
+    let died = cluster.now();
+    let heir = cluster.place("n4")?;
     let serves = |world: &dyn WorldView| {
         let node = world.node(heir);
         node.is_some_and(|node| node.accepts_write(key_slot(LOST.as_bytes())))

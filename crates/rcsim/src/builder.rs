@@ -117,7 +117,8 @@ impl Builder {
     /// Checks the cluster, and returns it as a scenario with its seed.
     pub(crate) fn into_checked_scenario(self) -> Result<(Scenario, u64), Error> {
         let cluster = &self.scenario.cluster;
-        let (masters, replicas) = (cluster.masters, cluster.replicas);
+        let masters = cluster.masters;
+        let replicas = cluster.replicas;
         if check_size(masters, replicas).is_err() {
             return Err(Error::Size { masters, replicas });
         }

@@ -35,7 +35,8 @@ pub fn keeps_confirmed_writes(summary: &Summary, replicas: u32) -> Result<(), Du
     let confirmed_by = (replicas > 0).then_some(replicas);
     rerun::report_missed_expectation(summary, LostWrites { count: Count::NONE, because: None, confirmed_by });
     let wait = first.replicas.map(|count| format!(", for which WAIT returned {count}")).unwrap_or_default();
-    let (count, client) = (counted(1 + lost.count(), "write"), summary.names.client(first.client));
+    let count = counted(1 + lost.count(), "write");
+    let client = summary.names.client(first.client);
     let key = first.key.escape_debug();
     Err(DurabilityError(format!(
         "confirmed writes were lost: {count}, first one by {client} to the key {key}{wait}"

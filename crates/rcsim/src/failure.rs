@@ -71,7 +71,8 @@ impl Failure {
                 rerun::test_command().unwrap_or_else(|why| why)
             }
             (None, Ok(path)) => {
-                let (path, seed) = (path.display().to_string(), summary.seed.to_string());
+                let path = path.display().to_string();
+                let seed = summary.seed.to_string();
                 let mut words = vec!["rcsim", "run", &path, "--seed", &seed];
                 words.extend(servers.options.iter().map(String::as_str));
                 shell::command(&words)
@@ -107,7 +108,8 @@ impl fmt::Display for Failure {
             _ = IN_PANIC_MESSAGE.try_with(|it| it.set(Some(self.summary.fingerprint.clone())));
             HAS_REPORT_IN_MESSAGE.set(true);
         }
-        let (reproduction, binaries) = (self.command.clone(), self.servers.report.clone());
+        let reproduction = self.command.clone();
+        let binaries = self.servers.report.clone();
         let about = RunInfo { reproduction, binaries, ..RunInfo::default() };
         if let Some(assertion) = &self.assertion {
             write!(formatter, "{assertion}\n\n")?;

@@ -45,7 +45,8 @@ impl Simulation {
     /// and renews those that the events name. The cost does not grow with the number of earlier faults.
     #[doc(hidden)]
     pub fn update_faults(&self, faults: &mut Vec<FaultLedger>, records: &[Record]) {
-        let (world, known) = (self.run.world(), faults.len());
+        let world = self.run.world();
+        let known = faults.len();
         faults.extend((known..world.fault_ledger_count()).filter_map(|number| world.ledger(number)));
         let named = records.iter().filter_map(|record| match record.event {
             Event::FaultStarted { fault }

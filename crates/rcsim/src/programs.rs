@@ -46,7 +46,8 @@ impl Simulation {
         for node in line.nodes() {
             self.place(node)?;
         }
-        let (terminal, number) = (self.free_terminal(), self.programs().len());
+        let terminal = self.free_terminal();
+        let number = self.programs().len();
         let typed = typed.iter().map(|line| (*line).to_owned()).collect();
         self.act(Action::Cli { terminal, line, typed, exit: None, prints: Vec::new() });
         Ok(self.wait_for_program(number, limit.into()))
@@ -79,7 +80,8 @@ impl Simulation {
     /// # Ok::<(), rcsim::Error>(())
     /// ```
     pub fn run_program(&mut self, title: &str, program: Program, limit: impl Into<Span>) -> ProgramRun {
-        let (terminal, number) = (self.free_terminal(), self.programs().len());
+        let terminal = self.free_terminal();
+        let number = self.programs().len();
         self.start_program(&terminal, title, program);
         self.wait_for_program(number, limit.into())
     }
@@ -116,10 +118,13 @@ impl Simulation {
         T: Send + 'static,
         F: Future<Output = T> + Send + 'static,
     {
-        let (limit, value) = (limit.into(), Arc::new(Mutex::new(None)));
-        let (result, captures_variables) = (Arc::clone(&value), size_of_val(&program) > 0);
+        let limit = limit.into();
+        let value = Arc::new(Mutex::new(None));
+        let result = Arc::clone(&value);
+        let captures_variables = size_of_val(&program) > 0;
         let program = Program::new(move |shell| {
-            let (future, result) = (program(shell), Arc::clone(&result));
+            let future = program(shell);
+            let result = Arc::clone(&result);
             Box::pin(async move {
                 let value = future.await;
                 *result.lock().unwrap_or_else(PoisonError::into_inner) = Some(value);

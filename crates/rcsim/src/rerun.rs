@@ -175,7 +175,8 @@ fn command(attempt: Option<&Attempt>) -> Result<String, String> {
 
 /// It names the test binary: `cargo test` without the right package and features would pass, by running no test.
 fn command_for(case: Option<(&Scenario, Inputs)>, file_suffix: &str) -> Result<String, String> {
-    let (binary, test) = (binary()?, test_name());
+    let binary = binary()?;
+    let test = test_name();
     let mut words = vec![binary.display().to_string()];
     match &test {
         Some(test) => words.extend(["--include-ignored", "--exact", test].map(str::to_owned)),

@@ -49,7 +49,8 @@ impl Simulation {
         limit: Span,
         otherwise: &str,
     ) -> Result<Span, Failure> {
-        let (start, end) = (self.now(), self.now().saturating_add(limit));
+        let start = self.now();
+        let end = self.now().saturating_add(limit);
         loop {
             if let Some(error) = self.run.world().binaries().error() {
                 return Err(self.failure(error));

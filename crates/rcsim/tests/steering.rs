@@ -172,7 +172,8 @@ fn cl_35_a_rebalance_with_weights_of_zero_moves_nothing() {
 
 #[test]
 fn stepping_and_looking_change_nothing() {
-    let (mut stepped, mut run) = (quick(), quick());
+    let mut stepped = quick();
+    let mut run = quick();
     run.run_for(Span::from_secs(3));
     assert!(!stepped.run_until(Span::from_secs(3), |world| !all_ok(world)));
     assert_eq!((stepped.now(), stepped.fingerprint()), (run.now(), run.fingerprint()));
@@ -192,7 +193,8 @@ fn a_fault_method_does_the_same_as_the_scenario_key_of_its_name() {
     ];
     for (entry, method) in methods {
         let text = format!(r#"{{ "name": "x", "timeline": [{{ "at": "1s", {entry} }}] }}"#);
-        let (mut by_key, mut by_method) = (quick(), quick());
+        let mut by_key = quick();
+        let mut by_method = quick();
         by_key.act(rcsim::parse(&text).expect(entry).timeline.remove(0).action);
         method(&mut by_method).expect("the nodes exist");
         by_key.run_for(Span::from_secs(2));
@@ -225,7 +227,8 @@ fn a_master_can_begin_without_slots() {
     let mut cluster =
         Simulation::builder().masters(4).master_without_slots("n4").build().expect("n4 is a master");
     let slots = |cluster: &Simulation, name: &str| {
-        let (place, world) = (cluster.place(name).expect("it is there"), cluster.look());
+        let place = cluster.place(name).expect("it is there");
+        let world = cluster.look();
         let node = world.node(place).expect("it runs");
         (0..16_384).filter_map(Slot::new).filter(|slot| node.owner(*slot) == Some(node.me())).count()
     };

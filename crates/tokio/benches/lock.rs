@@ -42,7 +42,9 @@ async fn worker(mut redis: impl ConnectionLike, jobs: &Mutex<u32>, length: Durat
 
 /// The seconds and the finished jobs of an average case.
 fn in_virtual_time(scenario: &Scenario) -> Result<(f64, u32)> {
-    let (start, length, mut all_jobs) = (Instant::now(), scenario.until.into(), 0);
+    let start = Instant::now();
+    let length = scenario.until.into();
+    let mut all_jobs = 0;
     Test::from_scenario(scenario.clone()).cases(CASES).check(|sim| {
         let jobs = Rc::new(Mutex::new(0));
         for name in ["alice", "bob"] {
@@ -60,7 +62,8 @@ fn in_virtual_time(scenario: &Scenario) -> Result<(f64, u32)> {
 }
 
 fn in_real_time(scenario: &Scenario) -> Result<(f64, u32)> {
-    let (start, jobs) = (Instant::now(), Mutex::new(0));
+    let start = Instant::now();
+    let jobs = Mutex::new(0);
     let gateway = Gateway::open(scenario, 1, 0, Pace::times(1))?.into_background()?;
     let client = ClusterClient::new(gateway.urls())?;
     let work = async || worker(client.get_async_connection().await?, &jobs, scenario.until.into()).await;
@@ -71,7 +74,8 @@ fn in_real_time(scenario: &Scenario) -> Result<(f64, u32)> {
 
 fn main() -> Result {
     let scenario = rcsim::parse(SCENARIO)?;
-    let ((fast, fast_jobs), (slow, slow_jobs)) = (in_virtual_time(&scenario)?, in_real_time(&scenario)?);
+    let (fast, fast_jobs) = in_virtual_time(&scenario)?;
+    let (slow, slow_jobs) = in_real_time(&scenario)?;
     println!("rcsim-gateway  {slow:7.3} s for a case with {slow_jobs} jobs");
     println!(
         "rcsim-tokio    {fast:7.3} s for a case with {fast_jobs} jobs: {:.0} times as fast",

@@ -85,8 +85,8 @@ impl Coverage {
             (self.lost_writes, "a known lost write"),
         ];
         let counts = counts.map(|(cases, what)| format!("{what} in {cases}")).join(", ");
-        let (cases, requests) =
-            (counted(self.cases, "case"), counted_with_commas(self.requests, "served request"));
+        let cases = counted(self.cases, "case");
+        let requests = counted_with_commas(self.requests, "served request");
         let met = match self.met_fault {
             0 => "no host met a fault".to_owned(),
             met => format!("a host met a fault in {met}; there was {counts}"),

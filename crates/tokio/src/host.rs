@@ -60,7 +60,8 @@ struct Process {
 
 impl Host {
     pub(crate) fn new(name: &str, id: ApplicationHost, code: Code, is_background: bool) -> Host {
-        let (name, state) = (name.to_owned(), State::Starting);
+        let name = name.to_owned();
+        let state = State::Starting;
         Host {
             // At this level, no filter by level removes it from an event.
             #[cfg(feature = "tracing")]

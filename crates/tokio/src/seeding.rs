@@ -15,6 +15,9 @@ pub(crate) fn obstacle() -> Option<&'static str> {
 
 /// A warning for users who count on repetition: they have asked for seeding, or replay a case.
 pub(crate) fn caveat() -> Option<String> {
-    let obstacle = obstacle().filter(|_| cfg!(feature = "seeded-entropy") || has_saved_case())?;
+    let obstacle = obstacle()?;
+    if !cfg!(feature = "seeded-entropy") && !has_saved_case() {
+        return None;
+    }
     Some(format!("`HashMap` and `rand` were not seeded, so another run of a case may differ: {obstacle}"))
 }

@@ -119,7 +119,8 @@ impl Sim {
     }
 
     pub(crate) fn new(context: Rc<Context>, case: &Case, time_limit: Duration, panics: PanicLog) -> Sim {
-        let (known_names, seed) = (case.scenario.hosts(), case.seed);
+        let known_names = case.scenario.hosts();
+        let seed = case.seed;
         Sim { context, hosts: Vec::new(), known_names, seed, time_limit, panics, now_ms: 0, problem: None }
     }
 
@@ -207,7 +208,8 @@ impl Sim {
             }
         }
         self.now_ms += 1;
-        let (mut cluster, end) = (self.context.cluster(), Span::from_millis(self.now_ms));
+        let mut cluster = self.context.cluster();
+        let end = Span::from_millis(self.now_ms);
         if cluster.now() > end {
             let text =
                 "a method of the cluster has let time pass without the hosts; use `Sim::run_for` or `sleep`";
@@ -234,7 +236,8 @@ impl Sim {
 /// The id of a fault of the network that has not ended. It applies only to the hosts that existed at its start. One at a
 /// request does not count: it is meant for the sender, and a test cannot know its time.
 fn active_network_fault(cluster: &Simulation) -> Option<String> {
-    let (faults, mut active) = (cluster.faults(), Vec::new());
+    let faults = cluster.faults();
+    let mut active = Vec::new();
     for record in cluster.records() {
         match record.event {
             Event::FaultStarted { fault } => active.push(fault),

@@ -155,7 +155,8 @@ impl Test {
 
     fn check_cases(&self, body: Body<'_>) -> Result {
         let strategy = strategies::repeatable(self.strategy.clone()?);
-        let (mut runner, mut coverage) = (self.runner(), Coverage::default());
+        let mut runner = self.runner();
+        let mut coverage = Coverage::default();
         let spare = if self.has_random_faults { SPARE_CASES } else { 0 };
         for number in 1..=if strategies::has_saved_case() { 1 } else { self.cases.saturating_add(spare) } {
             if number > self.cases && !coverage.needs_spare_case() {
@@ -210,10 +211,12 @@ impl Test {
     ) -> Result<rcsim::Failure> {
         let mut run = |case| self.run_case(case, PanicLog::new(false), body);
         let mut repeats = run(smallest.case.clone())?.repeats(&smallest);
-        let (mut has_candidate, mut runs) = (repeats && tree.simplify(), 0);
+        let mut has_candidate = repeats && tree.simplify();
+        let mut runs = 0;
         // The tree's last candidate is the smallest case once more.
         while has_candidate {
-            let (case, mut is_smaller) = (tree.current(), false);
+            let case = tree.current();
+            let mut is_smaller = false;
             if case == smallest.case {
                 repeats = runs == 0 || run(case)?.repeats(&smallest);
             } else if runs < MOST_SHRINK_RUNS {

@@ -40,7 +40,9 @@ impl Trial {
         panics: PanicLog,
         body: Body<'_>,
     ) -> Result<Trial> {
-        let (watchdog, (running, end), mut restartable) = (Watchdog::default(), mpsc::channel(), Vec::new());
+        let watchdog = Watchdog::default();
+        let (running, end) = mpsc::channel();
+        let mut restartable = Vec::new();
         #[cfg(feature = "tracing")]
         let subscriber = tracing::dispatcher::get_default(Clone::clone);
         let run = || {

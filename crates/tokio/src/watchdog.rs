@@ -24,7 +24,8 @@ impl Watchdog {
 
     /// Returns whether the turn has ended by itself.
     pub(crate) async fn limit(&self, turn: impl Future<Output = ()>) -> bool {
-        let (mut turn, mut seconds) = (pin!(turn), 0);
+        let mut turn = pin!(turn);
+        let mut seconds = 0;
         poll_fn(|task| {
             if turn.as_mut().poll(task).is_ready() {
                 return Poll::Ready(true);

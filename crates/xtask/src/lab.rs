@@ -32,7 +32,8 @@ pub(crate) fn lab(arguments: &LabBuildArguments) -> Result<(), String> {
         let path = crate::root().join("crates/tools/lab/page/wasm").join(name);
         fs::read_to_string(&path).map_err(|error| format!("cannot read {}: {error}", path.display()))
     };
-    let (engine, worker) = (read("engine.js")?, read("worker.js")?);
+    let engine = read("engine.js")?;
+    let worker = read("worker.js")?;
     let html = page::one_file(
         &[("engine.js", &engine)],
         &[("lab.wasm", &simulator), ("worker.js", worker.as_bytes())],

@@ -138,8 +138,8 @@ fn differs(outcomes: &[Outcome]) -> bool {
 /// Writes the generated scenario of a seed to a file, so that a difference can name it.
 fn write_generated_scenario(seed: u64) -> Result<PathBuf, String> {
     let folder = crate::root().join("target/lockstep");
-    let (path, text) =
-        (folder.join(format!("{seed}.json")), format!("{:#}\n", generator::generate_scenario(seed)));
+    let path = folder.join(format!("{seed}.json"));
+    let text = format!("{:#}\n", generator::generate_scenario(seed));
     let written = std::fs::create_dir_all(&folder).and_then(|()| std::fs::write(&path, text));
     written.map_err(|error| format!("cannot write {}: {error}", path.display()))?;
     Ok(path)
@@ -181,7 +181,8 @@ fn print_run(path: &Path, seed: u64, result: &Result<Vec<Outcome>, ServerError>)
 fn print_totals(runs: &[Vec<Outcome>]) {
     let outcomes = runs.iter().flatten();
     let total = |count: fn(Counts) -> u64| outcomes.clone().map(|it| count(it.counts)).sum::<u64>();
-    let (compared, differing) = (runs.len(), runs.iter().filter(|run| differs(run)).count());
+    let compared = runs.len();
+    let differing = runs.iter().filter(|run| differs(run)).count();
     println!(
         "{} of {compared} runs agree: {} processes, {} turns, {} packets, {} replies, {} writes of nodes.conf",
         compared - differing,

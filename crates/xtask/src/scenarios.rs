@@ -124,7 +124,8 @@ pub(crate) fn committed_scenarios() -> Result<BTreeMap<String, Scenario>, String
         let paths = folder.read_dir().and_then(|entries| entries.map(|entry| Ok(entry?.path())).collect());
         paths.map_err(|error| format!("cannot list {}: {error}", folder.display()))
     };
-    let (top, mut scenarios) = (crate::root().join("scenarios"), BTreeMap::new());
+    let top = crate::root().join("scenarios");
+    let mut scenarios = BTreeMap::new();
     for folder in list(&top)?.into_iter().filter(|path| path.is_dir()) {
         for path in list(&folder)?.into_iter().filter(|path| path.extension().is_some_and(|it| it == "json"))
         {
@@ -165,7 +166,8 @@ fn compare(
     if arguments.twice && !run_binary(0).is_ok_and(|again| again.fingerprint == binary.fingerprint) {
         return Comparison::NotDeterministic;
     }
-    let (of_model, of_binary) = (Outcome::of(&model), Outcome::of(&binary));
+    let of_model = Outcome::of(&model);
+    let of_binary = Outcome::of(&binary);
     if of_model == of_binary {
         return Comparison::Equal;
     }

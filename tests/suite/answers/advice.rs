@@ -51,7 +51,8 @@ fn follow(repair: &Value, report: &Report, servers: &Servers) -> Result<(), Stri
     let missing =
         reads.values().flat_map(|read| &read.missing).filter(|(_, write)| write.told_ns <= end_ns).count()
             as u64;
-    let (lost, may_evict) = (report.run.losses.len() as u64, run.coverage.contains_key("key-evicted"));
+    let lost = report.run.losses.len() as u64;
+    let may_evict = run.coverage.contains_key("key-evicted");
     // A repair may also bring lost writes back.
     let is_right = missing.saturating_sub(lost) == further || (may_evict && missing > lost + further);
     ensure(is_right, || format!("{missing} writes are missing, {lost} of them before the repair,"))
@@ -71,7 +72,8 @@ fn end_with_scenario(entry: &mut Value) {
 
 fn entries_of(step: &Value, end_ns: u64) -> Vec<Value> {
     let after_ms = (step["at_ms"].as_f64().expect("a time") - ms(end_ns)).round() as u64;
-    let (at, nodes) = (format!("{}ns", end_ns + after_ms * 1_000_000), &step["nodes"]);
+    let at = format!("{}ns", end_ns + after_ms * 1_000_000);
+    let nodes = &step["nodes"];
     let cli = |line: String| json!({ "at": at, "cli": line, "as": "repair", "types": ["yes", "yes", "yes"] });
     match text(&step["action"]) {
         "takeover" => list(nodes)

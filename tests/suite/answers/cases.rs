@@ -215,7 +215,8 @@ fn a_report_does_not_grow_with_the_cluster() {
 #[test]
 #[ignore = "slow"]
 fn a_moved_key_is_compared_only_when_the_target_has_loaded_its_snapshot() {
-    let (key, mut plan) = (generator::moved_key(), generator::without_faults());
+    let key = generator::moved_key();
+    let mut plan = generator::without_faults();
     let slot = rcsim_protocol::key_slot(key.as_bytes());
     plan["until"] = json!("8s");
     plan["timeline"] = json!([

@@ -61,7 +61,8 @@ fn walk(schema: &Value, part: &Value, path: &str, values: &[&Value], paths: &mut
     for choice in list(&part["oneOf"]).iter().chain(list(&part["anyOf"])) {
         walk(schema, choice, path, values, paths);
     }
-    let (action, entries) = (text(&part["required"][0]), list(&schema["$defs"]["timeline-entry"]["oneOf"]));
+    let action = text(&part["required"][0]);
+    let entries = list(&schema["$defs"]["timeline-entry"]["oneOf"]);
     for (key, inner) in part["properties"].as_object().into_iter().flatten() {
         let is_of_action =
             path == "timeline" && !entries.iter().all(|it| it["properties"].get(key).is_some());

@@ -134,9 +134,10 @@ fn fault_at_request(dice: &mut Stream) -> Value {
 /// Maintenance, or an accident of an operator.
 fn operation(plan: &mut Value, dice: &mut Stream) -> Vec<Value> {
     let at_ms = dice.between(3_000, 9_000);
-    let (at, later) = (millis(at_ms), millis(at_ms + dice.between(200, 4_000)));
-    let (version, settings) =
-        (plan["cluster"]["version"].clone(), json!({ "appendonly": pick(dice, &["yes", "no"]) }));
+    let at = millis(at_ms);
+    let later = millis(at_ms + dice.between(200, 4_000));
+    let version = plan["cluster"]["version"].clone();
+    let settings = json!({ "appendonly": pick(dice, &["yes", "no"]) });
     match dice.below(14) {
         0 | 1 => vec![json!({
             "at": at, "rollout": ["n1", "n4"], "order": pick(dice, &["ordinal", "listed", "failover-first"]),
@@ -184,8 +185,9 @@ fn operation(plan: &mut Value, dice: &mut Stream) -> Vec<Value> {
 
 /// A fault or a command, which usually has an end.
 fn episode(dice: &mut Stream) -> Vec<Value> {
-    let (at_ms, for_ms, has_end) =
-        (dice.between(3_000, 12_000), dice.between(1_200, 6_000), dice.chance(2, 3));
+    let at_ms = dice.between(3_000, 12_000);
+    let for_ms = dice.between(1_200, 6_000);
+    let has_end = dice.chance(2, 3);
     let node = pick(dice, &["n1", "n1", "n1", "n2", "n3", "n4", "n5"]);
     let fault = |kind: &str, value: Value| {
         let mut entry = json!({ "at": millis(at_ms), kind: value });

@@ -49,7 +49,9 @@ impl Observer for KeyLists {
 
 impl MasterKeys {
     fn of(view: &dyn WorldView) -> MasterKeys {
-        let (mut names, mut claimed, mut unsettled) = (BTreeSet::new(), SlotSet::empty(), SlotSet::empty());
+        let mut names = BTreeSet::new();
+        let mut claimed = SlotSet::empty();
+        let mut unsettled = SlotSet::empty();
         for (place, node) in (0..view.place_count()).filter_map(|it| Some((Place(it), view.node(Place(it))?)))
         {
             let serves = view.process(place) == Process::Running && node.state_ok() && !node.is_loading();
@@ -80,7 +82,8 @@ pub(super) fn check(report: &Report) -> Result<(), String> {
             "the keys of binaries are counted".to_owned()
         });
     };
-    let (data, plan_text) = (&plan["data"], plan.to_string());
+    let data = &plan["data"];
+    let plan_text = plan.to_string();
     let planned = 3 * data["keys"].as_u64().unwrap_or(0) + list(&data["big-keys"]).len() as u64;
     ensure(weigh(&start.names)[0] == planned, || format!("the nodes do not start with {planned} keys"))?;
 
@@ -89,7 +92,8 @@ pub(super) fn check(report: &Report) -> Result<(), String> {
         _ => None,
     });
     let evictions: Vec<String> = evictions.collect();
-    let ([keys, bytes], evicted) = (weigh(&evictions), BTreeSet::from_iter(&evictions));
+    let [keys, bytes] = weigh(&evictions);
+    let evicted = BTreeSet::from_iter(&evictions);
     ensure(answer["evicted_keys"] == keys && answer["evicted_bytes"] == bytes, || {
         format!("{keys} keys with {bytes} bytes were evicted")
     })?;

@@ -58,7 +58,8 @@ impl<'a> LostWrite<'a> {
                 && writes(it, &loss.key)
         };
         let write = run.operations.iter().find(is_it).ok_or("no client got that acknowledgement")?;
-        let (master, slot) = (write.answered_by.ok_or("no node answered")?, key_slot(loss.key.as_bytes()));
+        let master = write.answered_by.ok_or("no node answered")?;
+        let slot = key_slot(loss.key.as_bytes());
         let mut lost = LostWrite { scenario, run, loss, write, slot, master, holders: vec![master] };
         for record in lost.since_write() {
             let inherits = match record.event {
@@ -72,7 +73,8 @@ impl<'a> LostWrite<'a> {
     }
 
     fn confirm(&self) -> Confirmation {
-        let (told_ns, slot) = (self.write.told_ns, self.slot);
+        let told_ns = self.write.told_ns;
+        let slot = self.slot;
         match self.loss.cause {
             LossCause::ReplicationWindow => self.taken_over(&|it| told_ns <= it.at_ns, "the takeover came first"),
             LossCause::LastWords => self.taken_over(&|it| it.at_ns <= told_ns, "the reply came first"),
@@ -165,7 +167,9 @@ impl<'a> LostWrite<'a> {
         let own = gains.iter().rfind(|it| it.place == Some(self.master) && it.at_ns <= self.write.invoked_ns);
         let takeover = |record: &Record| {
             let Event::Promoted { old_master, cause, epoch, .. } = record.event else { return None };
-            let (at_ns, successor, replaced) = (record.at_ns, record.place?, self.place(old_master));
+            let at_ns = record.at_ns;
+            let successor = record.place?;
+            let replaced = self.place(old_master);
             let has_slot = gains.iter().any(|it| (it.place, it.at_ns) == (record.place, at_ns));
             // A rival may have been promoted earlier, with a higher epoch.
             let is_superseded = own.is_some_and(|own| {
@@ -217,7 +221,8 @@ impl<'a> LostWrite<'a> {
     /// Whether its master can have reached no more than half of the masters at this time.
     fn is_cut_off(&self, at_ns: u64) -> bool {
         let mut masters: Vec<Place> = (0..self.scenario.cluster.masters.into()).map(Place).collect();
-        let (mut dead, mut is_resharded) = (Vec::new(), false);
+        let mut dead = Vec::new();
+        let mut is_resharded = false;
         for (place, event) in
             self.records().filter(|it| it.at_ns <= at_ns).filter_map(|it| Some((it.place?, &it.event)))
         {

@@ -52,7 +52,9 @@ struct Report {
 impl Report {
     fn of(plan: Value, seed: u64, servers: &Servers) -> Report {
         let options = Options { keep: Keep::All, operations: true, ..Options::seeded(seed) };
-        let (scenario, is_model, mut counter) = (parse(&plan), servers.is_empty(), keys::KeyLists::default());
+        let scenario = parse(&plan);
+        let is_model = servers.is_empty();
+        let mut counter = keys::KeyLists::default();
         let servers = &if scenario.runs_programs() { application::servers() } else { servers.clone() };
         let ran = rcsim_runner::run_with_repairs(&scenario, &options, servers, &|| true, &mut counter);
         let (run, _) = ran.unwrap_or_else(|error| panic!("{error}\n{plan}"));
@@ -108,7 +110,8 @@ fn sweep(default: RangeInclusive<u64>, servers: &Servers) -> BTreeMap<String, u3
             range.split_once("..").and_then(|(first, last)| Some(first.parse().ok()?..=last.parse().ok()?));
         ends.expect("RCSIM_ANSWERS is a range of seeds, such as 1..2000")
     });
-    let (mut claims, mut wrong) = (BTreeMap::<String, u32>::new(), 0);
+    let mut claims = BTreeMap::<String, u32>::new();
+    let mut wrong = 0;
     for seed in seeds {
         let plan = generator::plan(seed, servers.is_empty());
         if !application::IS_SUPPORTED && parse(&plan).runs_programs() {

@@ -40,7 +40,8 @@ pub(super) fn causes(report: &Report) -> impl Iterator<Item = &str> {
 }
 
 pub(super) fn check(report: &Report) -> Result<(), String> {
-    let (of_reads, of_writes) = (claims(report, "outages"), claims(report, "write_outages"));
+    let of_reads = claims(report, "outages");
+    let of_writes = claims(report, "write_outages");
     // Two masters share a half-moved slot, which the report names as open instead.
     let half_moved = report.plan.to_string().contains("SETSLOT").then(moved_key);
     for request in requests(&report.run).filter(|it| Some(&*it.key) != half_moved.as_deref()) {
@@ -67,8 +68,9 @@ fn check_request(
     of_writes: &[Claim<'_>],
     report: &Report,
 ) -> Result<(), String> {
-    let (slot, sent_ms, ended_ms) =
-        (key_slot(request.key.as_bytes()).number(), ms(request.invoked_ns), ms(request.ended_ns));
+    let slot = key_slot(request.key.as_bytes()).number();
+    let sent_ms = ms(request.invoked_ns);
+    let ended_ms = ms(request.ended_ns);
     let has_slot = |claim: &&Claim<'_>| claim.slots.iter().any(|range| range.contains(&slot));
     let touches = |claim: &Claim<'_>, after_ms| {
         claim.ms.start - EDGE_MS < ended_ms && sent_ms < claim.ms.end + after_ms
@@ -128,7 +130,8 @@ fn has_asked_former_master(request: &Operation, report: &Report) -> bool {
 
 /// The figure in JSON and the first word of the row are the time that the claims cover.
 fn check_total(claims: &[Claim<'_>], figure: &Value, row: &str) -> Result<(), String> {
-    let (mut total_ms, mut end_ms) = (0.0, 0.0_f64);
+    let mut total_ms = 0.0;
+    let mut end_ms = 0.0_f64;
     for claim in claims {
         total_ms += (claim.ms.end - claim.ms.start.max(end_ms)).max(0.0);
         end_ms = end_ms.max(claim.ms.end);

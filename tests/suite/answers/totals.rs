@@ -22,7 +22,9 @@ fn check_requests(report: &Report) -> Result<(), String> {
     let due = || requests(&report.run).filter(|it| ms(it.invoked_ns) <= UNTIL_MS as f64);
     let served = due().filter(|it| it.outcome.is_ok()).count() as u64;
     let failed = due().filter(|it| matches!(it.outcome, OperationOutcome::Failed(_))).count() as u64;
-    let (all, figures, row) = (due().count() as u64, &report.answer["requests"], report.row("requests"));
+    let all = due().count() as u64;
+    let figures = &report.answer["requests"];
+    let row = report.row("requests");
     // The application prints only its successes.
     if !report.run.judgement().applications().is_empty() {
         let served = served + application::acknowledged_keys(&report.run).len() as u64;
@@ -40,9 +42,11 @@ fn check_requests(report: &Report) -> Result<(), String> {
 }
 
 fn check_losses(report: &Report) -> Result<(), String> {
-    let (run, reads) = (&report.run, last_reads(&report.run));
+    let run = &report.run;
+    let reads = last_reads(&report.run);
     let is_final = |sent_ns| ms(run.sim_ns - sent_ns) < ROUND_MS;
-    let (mut emptied_keys, mut has_missing) = (0, false);
+    let mut emptied_keys = 0;
+    let mut has_missing = false;
     for (key, read) in reads.iter().filter(|(_, read)| is_final(read.sent_ns)) {
         let losses =
             run.losses.iter().filter(|loss| &*loss.key == *key && loss.acknowledged_ns < read.sent_ns);
@@ -75,7 +79,8 @@ fn check_losses(report: &Report) -> Result<(), String> {
         };
         report.row(label).lines().find_map(before_noun).unwrap_or(0)
     };
-    let (lost, figure) = (run.losses.len() as u64, &report.answer["lost_writes"]);
+    let lost = run.losses.len() as u64;
+    let figure = &report.answer["lost_writes"];
     let is_unjudged = figure.is_null() && !run.judgement().applications().is_empty();
     ensure(
         (*figure == lost || is_unjudged)
@@ -136,7 +141,8 @@ fn check_end(report: &Report) -> Result<(), String> {
             .filter(|it| it.key == last.key && it.kind.is_write() == last.kind.is_write())
             .all(|it| fails(&it))
     };
-    let (row, is_named) = (report.row("at the end"), !list(&report.answer["failing_clients"]).is_empty());
+    let row = report.row("at the end");
+    let is_named = !list(&report.answer["failing_clients"]).is_empty();
     let is_fine = row.starts_with("all slots are served");
     let is_failing = recent(200.0).filter(fails).any(fails_for_good);
     ensure(!is_failing || (is_named && !is_fine), || format!("the client still fails, but: {row}"))?;

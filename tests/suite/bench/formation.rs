@@ -87,7 +87,8 @@ impl NodeBench {
             extensions: false,
             is_short: false,
         };
-        let (place, dice) = (self.registry.address(address), Random(u64::from(number)));
+        let place = self.registry.address(address);
+        let dice = Random(u64::from(number));
         let name = name.to_owned();
         self.parties.push(Party { name, mood: Mood::Answers, header, address, place, node: None, dice });
         self.parties.len() - 1
@@ -161,7 +162,8 @@ impl NodeBench {
         // The other end has its name by now if it is a real node, too.
         for other in (0..party).filter(|other| self.parties[*other].node.is_some()) {
             for (mine, theirs) in [(other, party), (party, other)] {
-                let (out, into) = (self.outbound[&(mine, theirs)], self.inbound[&(theirs, mine)]);
+                let out = self.outbound[&(mine, theirs)];
+                let into = self.inbound[&(theirs, mine)];
                 self.ends.insert((mine, out), (theirs, Some(into)));
                 self.ends.insert((theirs, into), (mine, Some(out)));
             }

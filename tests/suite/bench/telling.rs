@@ -60,7 +60,8 @@ impl NodeBench {
     }
 
     fn line(&mut self, party: usize, text: &str) {
-        let (at, name) = (self.now_ms - START_MS, &self.parties[party].name);
+        let at = self.now_ms - START_MS;
+        let name = &self.parties[party].name;
         for (number, line) in text.lines().enumerate() {
             self.lines.push(match number {
                 0 => format!("{at:>7} ms  {name}  {line}"),
@@ -121,7 +122,9 @@ impl NodeBench {
             Body::AuthRequest => format!("a request for votes in epoch {epoch}"),
             Body::AuthAck => format!("its vote in epoch {epoch}"),
             Body::Update(update) => {
-                let (owner, epoch, slots) = (names.node(update.node), update.config_epoch.0, &update.slots);
+                let owner = names.node(update.node);
+                let epoch = update.config_epoch.0;
+                let slots = &update.slots;
                 format!("UPDATE: {owner} has {slots} since epoch {epoch}")
             }
             Body::MfStart => "MFSTART".to_owned(),

@@ -27,7 +27,8 @@ fn binary_nodes_serve_real_clients_while_they_move_join_and_leave() {
         let play = |orders: &[&str]| orders.iter().for_each(|order| _ = cluster.order(order).unwrap());
         let address = |node: &str| cluster.node_addresses().into_iter().find(|it| it.0 == node).unwrap().1;
         let increment = |node: &str| {
-            let (mut socket, mut line) = (TcpStream::connect(address(node)).unwrap(), String::new());
+            let mut socket = TcpStream::connect(address(node)).unwrap();
+            let mut line = String::new();
             socket.write_all(b"INCR b\r\n").unwrap();
             BufReader::new(socket).read_line(&mut line).unwrap();
             line.trim_end().to_owned()

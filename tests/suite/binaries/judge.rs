@@ -119,7 +119,8 @@ fn binary_of_later_redis_crashes_when_it_loses_a_key_while_writes_are_paused() {
             { "at": "300ms", "command": { "node": "n2", "argv": ["CLUSTER", "BUMPEPOCH"] } },
             { "at": "400ms", "command": { "node": "n2", "argv": ["CLUSTER", "SETSLOT", "3300", "NODE", "id-of:n2"] } } ]"#;
     for run in runs(keys) {
-        let (binary, crashes) = (&run.binaries.binaries[0], &run.binaries.crashes);
+        let binary = &run.binaries.binaries[0];
+        let crashes = &run.binaries.crashes;
         let has_crashed = crashes.iter().any(|crash| crash.report.signature.contains("isPausedActions"));
         match (binary.product.as_str(), &binary.release[..3]) {
             ("Redis", "7.4" | "8.8") => {

@@ -146,7 +146,8 @@ fn binary_keeps_a_rewritten_configuration_only_in_a_writable_file() {
 #[ignore = "needs server binaries"]
 fn binary_cluster_that_cannot_stay_formed_starts_at_time_zero() {
     // The node table names a node that does not run, which would be marked as failed during a warm-up.
-    let (own, other) = ("a".repeat(40), "b".repeat(40));
+    let own = "a".repeat(40);
+    let other = "b".repeat(40);
     let cluster = &format!(
         r#"{{ "masters": 1, "replicas": 0, "formed": false, "settings": {{ "cluster-node-timeout": "1s" }},
         "nodes": [ {{ "name": "n1", "nodes-conf": [

@@ -37,7 +37,8 @@ pub(super) fn findings(scenario: &Scenario) -> Vec<GroupedFinding> {
 /// such a scenario must not panic, and is then judged with all safeguards.
 fn judge(seed: u64) -> (Scenario, Vec<GroupedFinding>) {
     let mut scenario = draw(seed).scenario;
-    let (drawn, found) = (scenario.clone(), findings(&scenario));
+    let drawn = scenario.clone();
+    let found = findings(&scenario);
     scenario.cluster.without = Default::default();
     scenario.cluster.nodes.iter_mut().for_each(|node| node.without = Default::default());
     if scenario == drawn || found.iter().any(|it| it.signature.id == rcsim_explore::signature::BUG) {

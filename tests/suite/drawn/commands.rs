@@ -118,9 +118,10 @@ impl Cast {
             Some(node) if random.percent(85) => node.clone(),
             _ => layout.node(random),
         };
-        let (master, other) =
-            (cast(layout.masters.get(index)), cast(layout.masters.get((index + 1) % count)));
-        let (replica, extra) = (cast(layout.replicas.get(index)), cast(layout.extra.first()));
+        let master = cast(layout.masters.get(index));
+        let other = cast(layout.masters.get((index + 1) % count));
+        let replica = cast(layout.replicas.get(index));
+        let extra = cast(layout.extra.first());
         let (name, value) = settings::draw_one(random);
         let slot = layout.first_slot(index) + 2;
         Cast { master, other, replica, extra, slot, setting: format!("{name} '{value}'") }

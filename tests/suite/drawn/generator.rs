@@ -116,7 +116,8 @@ impl Generator {
 
     fn list(&mut self, owner: &str, schema: &Value) -> Value {
         if schema["maxItems"] == 2 && schema["items"]["$ref"] == "#/$defs/duration" {
-            let (one, other) = (self.micros(), self.micros());
+            let one = self.micros();
+            let other = self.micros();
             return json!([duration(one.min(other)), duration(one.max(other))]);
         }
         let least = schema["minItems"].as_u64().unwrap_or(0).max(1);
@@ -171,7 +172,8 @@ impl Generator {
         let alternatives = |rule: &str| -> Vec<&Value> {
             schema[rule].as_array().into_iter().flatten().map(|it| &it["required"][0]).collect()
         };
-        let (exactly_one, at_least_one) = (alternatives("oneOf"), alternatives("anyOf"));
+        let exactly_one = alternatives("oneOf");
+        let at_least_one = alternatives("anyOf");
         let mut required: Vec<&Value> = schema["required"].as_array().into_iter().flatten().collect();
         for keys in [&exactly_one, &at_least_one].into_iter().filter(|keys| !keys.is_empty()) {
             required.push(if self.random.percent(50) { keys[0] } else { self.random.pick(keys) });
@@ -195,7 +197,8 @@ impl Generator {
 
     /// Values that the schema says too little about. [`Layout::complete`] adds those that depend on each other.
     fn special(&mut self, owner: &str, key: &str, schema: &Value) -> Option<Value> {
-        let (random, layout) = (&mut self.random, &self.layout);
+        let random = &mut self.random;
+        let layout = &self.layout;
         Some(match (owner, key) {
             ("scenario", "timeline") => (0..random.between(0, 6)).map(|_| self.entry()).collect(),
             ("scenario", "expect") => (0..8).map(|_| self.definition("expectation")).collect(),

@@ -140,7 +140,9 @@ impl Layout {
         let master = node % self.masters.len();
         let myself = if node == me { "myself," } else { "" };
         let start = format!("{} 172.20.0.{}:6379@16379 {myself}", id(node), node + 1);
-        let (first, last, epoch) = (self.first_slot(master), self.first_slot(master + 1) - 1, master + 1);
+        let first = self.first_slot(master);
+        let last = self.first_slot(master + 1) - 1;
+        let epoch = master + 1;
         match node == master {
             true => format!("{start}master - 0 0 {epoch} connected {first}-{last}"),
             false => format!("{start}slave {} 0 0 {epoch} connected", id(master)),

@@ -299,7 +299,8 @@ fn a_master_that_forgot_a_dead_node_does_not_report_it() {
 fn a_slot_that_is_taken_by_hand_from_a_dead_master_with_a_greater_epoch_stays_in_dispute() {
     let lines = |me: u8| {
         let line = |node: u8, slots: &str| {
-            let (id, myself) = (node.to_string().repeat(40), if node == me { "myself," } else { "" });
+            let id = node.to_string().repeat(40);
+            let myself = if node == me { "myself," } else { "" };
             format!(r#""{id} 192.0.2.{node}:6379@16379 {myself}master - 0 0 {node} connected {slots}""#)
         };
         let table = [line(1, "0-99"), line(2, "100-199"), line(3, "200-16383")].join(", ");

@@ -28,16 +28,19 @@ pub(super) const PATTERNS: &[(&str, Check)] = &[
         Some(!q.truth.at(q.until_ns).runs(q.place_named(w[0])?))
     }),
     ("{} stopped at {} and was back after {}; the node timeout is 1s", |q, w| {
-        let (place, back_ns) = (q.place_named(w[0])?, time(w[1])? + length(w[2])?);
+        let place = q.place_named(w[0])?;
+        let back_ns = time(w[1])? + length(w[2])?;
         Some(q.stops(place, w[1])? && q.truth.at(back_ns + 2_000_000).runs(place))
     }),
     ("{} itself did not run from {} to {}", |q, w| {
-        let (place, from_ns) = (q.asked(w[0])?, time(w[1])? + 1_000_000);
+        let place = q.asked(w[0])?;
+        let from_ns = time(w[1])? + 1_000_000;
         let mut meanwhile = q.truth.until(time(w[2])? - 1).take_while(|moment| moment.at_ns >= from_ns);
         Some(q.stops(place, w[1])? && meanwhile.all(|moment| !moment.runs(place)))
     }),
     ("only {} suspected {} (PFAIL), and no majority of the masters marked it FAIL", |q, w| {
-        let (named, moments) = (q.places(w[0]), q.truth.until(q.until_ns));
+        let named = q.places(w[0]);
+        let moments = q.truth.until(q.until_ns);
         let has = |place: Place, flags: fn(&Node) -> &Vec<NodeIx>| {
             moments
                 .clone()
@@ -52,7 +55,8 @@ pub(super) const PATTERNS: &[(&str, Check)] = &[
     }),
     ("{} was marked FAIL at {}, but {} did not hear of it", |q, w| {
         let has_flag = |node: &Node| node.failed.iter().any(|it| q.is(*it, w[0]));
-        let (replica, marked_ns) = (q.asked(w[2])?, time(w[1])?);
+        let replica = q.asked(w[2])?;
+        let marked_ns = time(w[1])?;
         let mut since = q.truth.until(q.until_ns).take_while(|moment| moment.at_ns >= marked_ns);
         Some(
             q.truth.around(marked_ns)[0].nodes.iter().flatten().any(has_flag)
@@ -78,7 +82,8 @@ pub(super) const PATTERNS: &[(&str, Check)] = &[
         |q, w| Some(q.truth.around(time(w[0])?).iter().any(|moment| q.is_minority(moment, w) == Some(true))),
     ),
     ("{} asked for votes in epoch {} at {}, and got {} of the {} needed", |q, w| {
-        let (place, epoch) = (q.asked(w[0])?, w[1].parse::<u64>().ok()?);
+        let place = q.asked(w[0])?;
+        let epoch = w[1].parse::<u64>().ok()?;
         let elections = q.truth.until(q.until_ns).filter_map(|moment| moment.node(place)?.election);
         let votes = elections.filter(|(of, _)| *of == epoch).map(|(_, votes)| votes).max()?;
         let needed = q.truth.around(time(w[2])?)[0].node(place)?.voters.len() / 2 + 1;
@@ -89,7 +94,8 @@ pub(super) const PATTERNS: &[(&str, Check)] = &[
         )
     }),
     ("no vote of {} reached {} in {}", |q, w| {
-        let (place, voters) = (q.asked(w[1])?, q.places(w[0])?);
+        let place = q.asked(w[1])?;
+        let voters = q.places(w[0])?;
         let here: Vec<&Event> =
             q.records().filter(|it| it.place == Some(place)).map(|it| &it.event).collect();
         let started = here.iter().rposition(|event| matches!(event, Event::ElectionStarted { .. }))?;
@@ -203,7 +209,8 @@ pub(super) const PATTERNS: &[(&str, Check)] = &[
         q.lacks_link(w[0], w[1], w[2])
     }),
     ("{} refuses to sync with {}: {} has a requirepass, and {} has no masterauth", |q, w| {
-        let (master, replica) = (q.first_state(w[0])?, q.first_state(w[1])?);
+        let master = q.first_state(w[0])?;
+        let replica = q.first_state(w[1])?;
         Some(!master.requirepass.is_empty() && replica.masterauth.is_empty())
     }),
     ("{} refuses to sync with {}: the masterauth of {} is not the requirepass of {}", |q, w| {
@@ -254,7 +261,8 @@ pub(super) const PATTERNS: &[(&str, Check)] = &[
         Some(w[0].parse::<usize>().ok()? < q.run.losses.len())
     }),
     ("{} did not notice until {} that the cluster was down", |q, w| {
-        let (place, moments) = (q.place_named(w[0])?, q.truth.around(time(w[1])?));
+        let place = q.place_named(w[0])?;
+        let moments = q.truth.around(time(w[1])?);
         Some(!moments[0].node(place)?.is_ok && moments.last()?.node(place)?.is_ok)
     }),
     ("no step towards it happened: {}; {} is a replica of {}", |q, w| {
@@ -413,7 +421,8 @@ impl Question<'_> {
             let place = self.home(**voter);
             moment.runs(place) && moment.id(place) == Some(**voter) && moment.connects(replica, place)
         };
-        let (reachable, needed) = (voters.iter().filter(answers).count(), voters.len() / 2 + 1);
+        let reachable = voters.iter().filter(answers).count();
+        let needed = voters.len() / 2 + 1;
         let is_true = |clause: &str| {
             let (names, state) = clause.split_once(" was ").or_else(|| clause.split_once(" were "))?;
             let is_so = |place: &Place| match state {
@@ -435,7 +444,8 @@ impl Question<'_> {
 
     /// Whether the first node was a replica of the second one, and a master from the time in the third word.
     fn replaces(&self, words: &[&str]) -> Option<bool> {
-        let (place, moments) = (self.place_named(words[0])?, self.truth.around(time(words[2])?));
+        let place = self.place_named(words[0])?;
+        let moments = self.truth.around(time(words[2])?);
         Some(
             moments[0].node(place)?.master.is_none()
                 && self.is(moments.last()?.node(place)?.master?, words[1]),
@@ -487,7 +497,8 @@ impl Question<'_> {
 
     /// Whether a replica had no link from a time until it was refused an election.
     fn lacks_link(&self, name: &str, since: &str, master: &str) -> Option<bool> {
-        let (place, since_ns) = (self.asked(name)?, time(since)? + 1_000_000);
+        let place = self.asked(name)?;
+        let since_ns = time(since)? + 1_000_000;
         let is_refusal = |record: &&Record| {
             record.place == Some(place) && matches!(record.event, Event::CannotFailover { .. })
         };
@@ -498,7 +509,8 @@ impl Question<'_> {
     }
 
     fn were_lost(&self, by: &str, count: &str, from: &str, to: &str) -> Option<bool> {
-        let (by, period) = (self.place_named(by), time(from)?..time(to)? + 1_000_000);
+        let by = self.place_named(by);
+        let period = time(from)?..time(to)? + 1_000_000;
         let lost = self
             .run
             .losses

@@ -69,8 +69,8 @@ struct Noise {
 
 fn noise() -> impl Strategy<Value = Noise> {
     use proptest::collection::vec;
-    let (steps, writes) =
-        (vec((0..1000_u64, 0..12_usize, any::<bool>()), 1..6), vec((0..1000_u64, 0..12_usize), 0..6));
+    let steps = vec((0..1000_u64, 0..12_usize, any::<bool>()), 1..6);
+    let writes = vec((0..1000_u64, 0..12_usize), 0..6);
     (steps, writes, proptest::option::of(0..1000_u64), any::<[bool; 2]>()).prop_map(
         |(clock_steps, writes, client_pause, [has_idle_client, moves_a_slot])| Noise {
             clock_steps,

@@ -62,7 +62,8 @@ fn clients_and_expectations_keep_their_period() {
     let expect = ("expect", r#"[{ "availability": "1/10" }, { "event": "promoted" }]"#);
     let crash = ("timeline", r#"[{ "at": "59s", "crash": "n1" }]"#);
     let keys = [("clients", r#"[{ "name": "c1", "rate": "10/s" }]"#), expect, crash];
-    let (long, short) = (run(HEALTHY, &keys), run(HEALTHY, &[&keys[..], &[("until", "60s")]].concat()));
+    let long = run(HEALTHY, &keys);
+    let short = run(HEALTHY, &[&keys[..], &[("until", "60s")]].concat());
     assert_eq!((long.failovers.len(), long.ending.outages.len(), short.ending.outages.len()), (1, 0, 1));
     assert_eq!(long.expectations, short.expectations);
     assert_eq!((long.clients.ok, long.availability), (short.clients.ok, short.availability));

@@ -27,7 +27,9 @@ fn cm_a_failover_and_a_reset_are_answered_as_by_real_nodes() {
     said(&mut stage.cluster, "n1", "SET bar 1");
     stage.cluster.run_for(Span::from_secs(1));
     stage.cluster.crash("n1").expect("there is such a node");
-    let (mut lines, mut before, mut compared) = (transcript.lines(), "replica", 0);
+    let mut lines = transcript.lines();
+    let mut before = "replica";
+    let mut compared = 0;
     while let Some(line) = lines.next() {
         let Some((who, command)) = line.strip_prefix('[').and_then(|line| line.split_once("]> ")) else {
             continue;

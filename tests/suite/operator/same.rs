@@ -89,7 +89,8 @@ impl Stage {
         if chance && line.starts_with(">>> Covering slot ") {
             return line.split(" with ").next().unwrap_or_default().to_owned();
         }
-        let (keys, other) = (line.split_once(" -> "), counts.iter().find(|count| line.starts_with(**count)));
+        let keys = line.split_once(" -> ");
+        let other = counts.iter().find(|count| line.starts_with(**count));
         match (keys, other) {
             (_, Some(count)) => (*count).to_owned(),
             (Some((node, rest)), _) if self.hides_keys && rest.contains(" keys | ") => {
@@ -158,7 +159,8 @@ const MEASURES_OF_INFO: [&str; 8] = [
 
 fn without_measures(text: &str) -> String {
     let is_role = ["1) \"master\"", "1) \"slave\""].iter().any(|role| text.starts_with(role));
-    let (mut lines, mut is_measure) = (Vec::new(), false);
+    let mut lines = Vec::new();
+    let mut is_measure = false;
     for line in text.lines() {
         let info = MEASURES_OF_INFO.iter().find(|name| line.starts_with(**name));
         let offset = line.split_once("(integer) ").filter(|_| is_measure || is_role);
@@ -174,7 +176,10 @@ fn unordered_table(text: &str) -> Option<Vec<String>> {
     let column = |line: &str| line.find(") ");
     let first = text.lines().next()?;
     let is_table = ["1) \"slots\"", "1) \"direction\""].iter().any(|name| first.ends_with(name));
-    let outer = column(first).filter(|_| is_table)?;
+    let outer = column(first)?;
+    if !is_table {
+        return None;
+    }
     let mut parts: Vec<String> = Vec::new();
     for line in text.lines() {
         let is_next = column(line) == Some(outer);

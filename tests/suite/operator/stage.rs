@@ -302,7 +302,8 @@ impl Stage {
 /// The tool of this version, whatever the nodes are.
 fn tool_of(version: Version, words: Vec<String>) -> Program {
     Program::new(move |shell| {
-        let (words, mut environment) = (words.clone(), CliEnvironment::default());
+        let words = words.clone();
+        let mut environment = CliEnvironment::default();
         environment.install(version);
         Box::pin(async move { redis_cli_piped(&shell, &words, &environment, "").await })
     })

@@ -33,7 +33,9 @@ fn save_order(
 }
 
 fn save_during_a_failover(retries: u32) -> Result<(), Box<dyn Error>> {
-    let (seed, any_free_port, pace) = (1, 0, Pace::times(1).with_machine_date());
+    let seed = 1;
+    let any_free_port = 0;
+    let pace = Pace::times(1).with_machine_date();
     let cluster = Gateway::open(&default_cluster(), seed, any_free_port, pace)?.into_background()?;
     let urls = cluster.urls();
     let mut client = connect(&urls)?;

@@ -121,7 +121,8 @@ fn the_record_marks_the_fault_the_second_execution_and_the_loss() {
     let numbers = |client: &Client, has: &dyn Fn(&LoggedRequest) -> bool| {
         Vec::from_iter(client.log().all().iter().filter(|it| has(it)).map(|it| it.number))
     };
-    let (twice, lost) = (play(STORIES[0], None), play(STORIES[2], None));
+    let twice = play(STORIES[0], None);
+    let lost = play(STORIES[2], None);
     assert_eq!(numbers(&twice, &|it| it.fault.is_some()), [4]);
     assert_eq!(numbers(&twice, &|it| it.previous_attempt().is_some()), [2, 6]);
     assert_eq!(numbers(&twice, &|it| twice.log().earlier_execution(it).is_some()), [6]);
@@ -181,7 +182,8 @@ fn an_equal_command_may_be_a_retry_while_the_first_is_overdue() {
     {
         for is_same_connection in [true, false] {
             let mut client = Client::new(r#"{ "at": "50ms", "pause": "n1", "for": "300ms" }"#, None);
-            let (stream, other) = (client.connect("n1"), client.connect("n1"));
+            let stream = client.connect("n1");
+            let other = client.connect("n1");
             client.read(stream, 100);
             client.write(stream, "INCR b");
             client.read(stream, wait_ms);

@@ -56,7 +56,8 @@ impl Client {
     /// What a connection gets within this time. Any other event is an error with its name.
     fn read(&mut self, stream: StreamId, ms: u64) -> Vec<Reply> {
         self.cluster.run_for(Span::from_millis(ms));
-        let (mut decoder, mut replies) = (ReplyDecoder::default(), Vec::new());
+        let mut decoder = ReplyDecoder::default();
+        let mut replies = Vec::new();
         for (_, event) in self.cluster.take_host_events() {
             match event {
                 HostEvent::Data(id, bytes) if id == stream => decoder.feed(&bytes),

@@ -59,8 +59,10 @@ fn is_message(reply: &Reply) -> bool {
 }
 
 fn check(commands: &[&str], batch: usize, servers: Option<&Servers>) {
-    let (mut slow, mut fast) = (Client::new("", servers), Client::new("", servers));
-    let (one, other) = (slow.connect("n1"), fast.connect("n1"));
+    let mut slow = Client::new("", servers);
+    let mut fast = Client::new("", servers);
+    let one = slow.connect("n1");
+    let other = fast.connect("n1");
     commands.chunks(batch).for_each(|batch| {
         fast.write(other, &batch.join("; "));
         fast.cluster.step();

@@ -36,7 +36,8 @@ fn a_tokio_host_counts_twice() {
 fn a_served_client_counts_twice() {
     let cluster = Gateway::open(&scenario(), 1, 0, Pace::on_demand()).unwrap().into_background().unwrap();
     let increment = |_| {
-        let (mut node, mut reply) = (std::net::TcpStream::connect(cluster.addresses()[0]).unwrap(), [0; 4]);
+        let mut node = std::net::TcpStream::connect(cluster.addresses()[0]).unwrap();
+        let mut reply = [0; 4];
         node.write_all(b"INCR b\r\n").unwrap();
         node.read_exact(&mut reply).ok().map(|()| reply)
     };

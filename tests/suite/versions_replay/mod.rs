@@ -66,7 +66,9 @@ impl Replay {
             before(&mut self.stage, &step);
             let Some((what, mut ours, mut theirs)) = self.stage.both(&step) else { continue };
             let is_it = |listed: &Listed| listed.file == file && listed.step == what;
-            if let Some(row) = self.listed.iter().position(is_it).filter(|_| ours != theirs) {
+            if let Some(row) = self.listed.iter().position(is_it)
+                && ours != theirs
+            {
                 let beginnings: Vec<&str> = self.listed[row].lines.split(',').collect();
                 let is_other = |line: &&str| !beginnings.iter().any(|beginning| line.starts_with(beginning));
                 [&mut ours, &mut theirs].into_iter().for_each(|text| {
@@ -107,7 +109,8 @@ fn difference(ours: &str, theirs: &str) -> String {
 /// The life of the real cluster.
 fn replay(version: Version, folder: &'static str) -> Replay {
     let mut replay = Replay::new(version, folder);
-    let (at_once, soon) = (Span::from_millis(0), Span::from_millis(1));
+    let at_once = Span::from_millis(0);
+    let soon = Span::from_millis(1);
     let nothing = |_: &mut VersionStage, _: &Step| {};
     replay.play("02_reads", soon, nothing);
     replay.play("03_nodes_conf", soon, nothing);

@@ -20,7 +20,8 @@ pub(super) enum Step {
 }
 
 pub(super) fn steps(transcript: &str) -> Vec<Step> {
-    let (mut steps, mut lines) = (Vec::new(), transcript.lines().peekable());
+    let mut steps = Vec::new();
+    let mut lines = transcript.lines().peekable();
     while let Some(line) = lines.next() {
         if let Some(line) = line.strip_prefix("$ ") {
             let text: Vec<&str> = lines.by_ref().take_while(|line| !line.starts_with("[exit ")).collect();
@@ -30,7 +31,8 @@ pub(super) fn steps(transcript: &str) -> Vec<Step> {
             while let Some(line) = lines.next_if(|line| !begins_a_step(line)) {
                 reply.push(line);
             }
-            let (who, command) = (who.to_owned(), command.to_owned());
+            let who = who.to_owned();
+            let command = command.to_owned();
             steps.push(Step::Asked { who, command, reply: reply.join("\n") });
         } else if let Some(port) = line.strip_prefix("== node on port ") {
             let mut text = Vec::new();

@@ -44,7 +44,8 @@ pub(crate) fn ablate(arguments: &AblateArguments, terminal: &Terminal) -> Result
         let rules = arguments.rules.iter().copied().collect();
         return explain(rules, given, seeds, &control, arguments, terminal);
     }
-    let (watch, mut firsts) = (Stopwatch::start(), Vec::new());
+    let watch = Stopwatch::start();
+    let mut firsts = Vec::new();
     for subject in subjects(arguments, given.as_ref(), terminal)? {
         let pulse = Spinner::new(&format!("running without {}", names(subject.rules)), terminal);
         let ablated = ablation::ablate(subject.rules, &subject.trials, seeds, &control);
@@ -120,7 +121,8 @@ fn row(subject: &AblationSubject, ablated: &Ablated) -> String {
     let first = ablated.broken.first();
     let place = first.map_or(0, |broken| broken.trial);
     let seed = first.map_or("–".to_owned(), |broken| broken.seed.to_string());
-    let (title, name) = (&subject.title, &subject.trials[place].name);
+    let title = &subject.title;
+    let name = &subject.trials[place].name;
     format!("| {title} | {killed} | `{name}` | {} of {} | {seed} |\n", ablated.broken.len(), ablated.runs)
 }
 

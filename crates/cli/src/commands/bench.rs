@@ -84,7 +84,8 @@ fn with_faults(
                 CommandError::from_lines(&format!("--faults cannot be measured with --nodes {nodes}: {why}"))
             })?;
             let seconds = arguments.seconds.unwrap_or(FAULTY_SECONDS);
-            let (watch, before) = (Stopwatch::start(), thread_time());
+            let watch = Stopwatch::start();
+            let before = thread_time();
             let run = rcsim_runner::bench_scenario(&scenario, seconds, arguments.seed, servers)?;
             let ms = if servers.is_empty() {
                 (thread_time() - before).as_secs_f64() * 1000.0
@@ -172,7 +173,8 @@ fn whole_runs(first_seed: u64, servers: &Servers, printer: Printer<'_>) -> Resul
         cases.push((name, scenario, seeds));
     }
     for (name, scenario, seeds) in cases {
-        let (watch, mut sim_ns) = (Stopwatch::start(), 0);
+        let watch = Stopwatch::start();
+        let mut sim_ns = 0;
         for seed in (0..seeds).map(|index| first_seed.wrapping_add(index)) {
             let options = Options { keep: Keep::Nothing, ..Options::seeded(seed) };
             sim_ns +=
@@ -190,7 +192,8 @@ fn whole_runs(first_seed: u64, servers: &Servers, printer: Printer<'_>) -> Resul
 fn plain_failover() -> Scenario {
     let mut scenario = Scenario::named("failover");
     scenario.cluster.settings = vec![("cluster-node-timeout".to_owned(), "5000".to_owned())];
-    let (when, action) = (When::At(Span::from_secs(10)), Action::Crash(Target::Node("n1".to_owned())));
+    let when = When::At(Span::from_secs(10));
+    let action = Action::Crash(Target::Node("n1".to_owned()));
     scenario.timeline.push(Entry { id: "crash".to_owned(), when, action, must_fire: true });
     scenario.until = Span::from_secs(30);
     scenario

@@ -99,7 +99,8 @@ fn overview(bug: &Bug) -> String {
         Demonstration::By(scenario) => format!("{scenario}{}", among(&bug.finds)),
         Demonstration::Not(why) => format!("no scenario: {why}"),
     };
-    let (id, presence) = (bug.code(), bug.presence().word());
+    let id = bug.code();
+    let presence = bug.presence().word();
     format!("{id:<7} {presence:<9} {}\n{:18}{shown}; fix: {}\n", bug.title, "", bug.fix)
 }
 

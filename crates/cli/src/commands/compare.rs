@@ -56,7 +56,8 @@ pub(crate) fn compare(arguments: &CompareArguments, terminal: &Terminal) -> Resu
         }
     };
     let interrupted = interrupt::flag();
-    let (earlier, mut failure) = (done.clone(), None);
+    let earlier = done.clone();
+    let mut failure = None;
     let jobs = arguments.parallel.jobs();
     let all = comparison.variants.len() as u64 * comparison.seeds.count();
     let spinner = Spinner::new("comparing", terminal);
@@ -117,7 +118,8 @@ pub(crate) fn merge(arguments: &MergeArguments, terminal: &Terminal) -> Result<E
     print(&comparison, &done, format, terminal)?;
     let all = comparison.seeds.count().saturating_mul(comparison.variants.len() as u64);
     if (done.len() as u64) < all {
-        let (count, out) = (done.len(), rcsim_report::shell::quoted(&arguments.out.display().to_string()));
+        let count = done.len();
+        let out = rcsim_report::shell::quoted(&arguments.out.display().to_string());
         terminal.note(&format!(
             "{count} of {all} runs are in the table; to add the rest, run rcsim compare without --shard \
              and with --out {out}"
@@ -184,7 +186,8 @@ fn comparison(
             .flat_map(|known| values.iter().map(move |value| with(known, value)))
             .collect();
     }
-    let (mut first, mut warnings) = (1, source::ShownWarnings::new());
+    let mut first = 1;
+    let mut warnings = source::ShownWarnings::new();
     let mut scenarios = Vec::new();
     for values in &combinations {
         let (common, chosen) = arguments.of_variant(values);
@@ -195,7 +198,9 @@ fn comparison(
         scenarios.push((scenario, chosen));
     }
     let versions: Vec<Version> = scenarios.iter().flat_map(|(it, _)| Servers::versions_in(it)).collect();
-    let (mut variants, mut servers, mut binaries) = (Vec::new(), Vec::new(), OpenBinaries::default());
+    let mut variants = Vec::new();
+    let mut servers = Vec::new();
+    let mut binaries = OpenBinaries::default();
     for (mut values, (scenario, mut chosen)) in combinations.into_iter().zip(scenarios) {
         // A binary that no variant uses stays, and is refused.
         let own = Servers::versions_in(&scenario);

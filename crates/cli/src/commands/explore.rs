@@ -39,7 +39,9 @@ pub(crate) fn explore(arguments: &ExploreArguments, terminal: &Terminal) -> Resu
     let mut coverage = SweepCoverage::check(arguments, binaries.measured())?;
     let page = SweepPage::open(arguments.html.as_deref(), arguments.baseline.is_some())?;
     let (description, builds, mut folder) = prepare(arguments, binaries, terminal)?;
-    if let Some(folder) = folder.as_mut().filter(|_| description.scenario.runs_programs()) {
+    if let Some(folder) = folder.as_mut()
+        && description.scenario.runs_programs()
+    {
         folder.follow_program(program_inputs::launcher()).map_err(because)?;
         accept_program(folder, &description, terminal)?;
     }
@@ -315,7 +317,8 @@ fn check_same_binaries(
         words => format!("give {}", shell::command(&words)),
     };
     let given = SweepDefinition { binaries, baseline, ..stored.clone() }.servers_in_words();
-    let (folder, stored) = (folder.display(), stored.servers_in_words());
+    let folder = folder.display();
+    let stored = stored.servers_in_words();
     Err(CommandError::Message(format!(
         "the sweep in {folder} was made with {stored}, and this command has {given}; {next_step}, or start a new sweep"
     )))

@@ -99,7 +99,8 @@ pub(crate) fn finish(
         ExploreFormat::Json => terminal.exact(&format!("{}\n", report.to_json()))?,
         ExploreFormat::Human => terminal.result(&report.human(terminal.level, &Ansi))?,
         ExploreFormat::Junit | ExploreFormat::Github => {
-            let (is_junit, mut checks) = (format == ExploreFormat::Junit, report.checks(file.as_deref()));
+            let is_junit = format == ExploreFormat::Junit;
+            let mut checks = report.checks(file.as_deref());
             checks.extend(checks::of_patch(&gated.swept));
             terminal.exact(&checks::written(is_junit, &definition.scenario.name, &checks))?;
         }

@@ -37,7 +37,8 @@ pub(crate) fn grade(arguments: &GradeArguments, terminal: &Terminal) -> Result<E
     let files = handed_in(&arguments.answers)?;
     let interrupted = interrupt::flag();
     let go_on = || !interrupted.load(Ordering::Relaxed);
-    let (mut verdict, mut panic) = (Verdict::Passed, None);
+    let mut verdict = Verdict::Passed;
+    let mut panic = None;
     if arguments.format == GradeFormat::Csv {
         terminal.exact(CSV_HEADER)?;
     }

@@ -213,7 +213,8 @@ fn split_number(code: &str) -> (String, Option<u32>) {
 
 /// The next step after an unknown code: the codes that may have been meant, or the range of its numbers.
 fn advice(code: &str) -> String {
-    let (known, (letters, number)) = (known_codes(), split_number(code));
+    let known = known_codes();
+    let (letters, number) = split_number(code);
     let mut siblings: Vec<(u32, &str)> = known
         .iter()
         .filter_map(|known| match split_number(known) {

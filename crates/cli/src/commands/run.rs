@@ -60,9 +60,11 @@ pub(crate) fn run(arguments: &RunArguments, terminal: &Terminal) -> Result<Exit,
     let logs =
         arguments.logs.as_deref().map(|path| LogFolder::create(path, &scenario.node_names())).transpose()?;
     let kept = arguments.keep_files.as_deref().map(|path| KeptFiles::collect(path, &scenario)).transpose()?;
-    let (mut event_files, mut streamed) = (Vec::new(), Vec::new());
+    let mut event_files = Vec::new();
+    let mut streamed = Vec::new();
     for path in &arguments.trace {
-        let (destination, format) = (Destination::open(path)?, TraceFormat::of(path));
+        let destination = Destination::open(path)?;
+        let format = TraceFormat::of(path);
         match format {
             TraceFormat::Ndjson => event_files.push(destination),
             _ => streamed.push((destination, format)),
@@ -208,7 +210,8 @@ pub(crate) fn run(arguments: &RunArguments, terminal: &Terminal) -> Result<Exit,
             let mut check = checks::of_run(format!("seed {seed}"), source.file(), verdict, details);
             check.servers = identities;
             let is_junit = arguments.format == RunFormat::Junit;
-            let (mut all, unjudged) = (vec![check], UnjudgedGroup::all_of(&summary));
+            let mut all = vec![check];
+            let unjudged = UnjudgedGroup::all_of(&summary);
             // The annotation of the run has its verdict line, and need not be repeated.
             if is_junit || unjudged.len() > UNJUDGED_REASONS_IN_LINE {
                 all.extend(
@@ -307,7 +310,8 @@ fn keep(arguments: &RunArguments, level: Option<Interest>) -> Keep {
 
 /// Compares the fingerprints of two identical runs. If they differ, this overrides every other verdict.
 fn compare(summary: &mut Summary, again: &Summary, terminal: &Terminal) {
-    let (first, second) = (&summary.fingerprint, &again.fingerprint);
+    let first = &summary.fingerprint;
+    let second = &again.fingerprint;
     if first == second {
         terminal.note(&format!("both runs have the fingerprint {first}"));
     } else {

@@ -97,8 +97,10 @@ pub(crate) fn serve(arguments: &ServeArguments, terminal: &Terminal) -> Result<E
         let from = arguments.scenario.as_deref().unwrap_or("the default");
         output.result(welcome(&header::options(&scenario, from, seed, None), &gateway));
     }
-    let (typed, interrupted) = (typed(watchdog.clone()), interrupt::flag());
-    let (mut printed, mut gravest) = (Printed::default(), Verdict::Passed);
+    let typed = typed(watchdog.clone());
+    let interrupted = interrupt::flag();
+    let mut printed = Printed::default();
+    let mut gravest = Verdict::Passed;
     while !interrupted.load(Ordering::Relaxed) {
         watchdog.note_turn();
         ports_file.write_when_ready(&gateway)?;
@@ -244,9 +246,12 @@ fn print_new(
     news.retain(|record| {
         level == Some(Interest::Trace) || !matches!(record.event, Event::KeysChanged { .. })
     });
-    if let Some(level) = level.filter(|_| !news.is_empty()) {
+    if let Some(level) = level
+        && !news.is_empty()
+    {
         simulation.update_faults(&mut printed.faults, &news);
-        let (names, faults) = (simulation.names(), &printed.faults);
+        let names = simulation.names();
+        let faults = &printed.faults;
         if output.is_json {
             let told = news.iter().filter(|record| sentence(&record.event, &names, faults).interest <= level);
             told.for_each(|record| output.line(&event_to_json(record, &names, faults).to_string()));
@@ -275,7 +280,8 @@ fn judge(simulation: Simulation, output: &mut Output) -> Verdict {
     let clauses = reason.into_iter().chain(&text.concerns);
     if output.is_json {
         let findings: Vec<Value> = run.findings.iter().map(|it| finding(it, &run.names)).collect();
-        let (verdict, exit) = (run.verdict.name(), run.verdict.exit_code());
+        let verdict = run.verdict.name();
+        let exit = run.verdict.exit_code();
         let remarks: Vec<String> = clauses.cloned().chain(text.details()).collect();
         let verdict = json!({
             "verdict": verdict,

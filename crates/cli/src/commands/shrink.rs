@@ -169,7 +169,8 @@ pub(crate) fn pin(arguments: &PinArguments, terminal: &Terminal) -> Result<Exit,
             )));
         }
         let others: Vec<String> = again.findings.iter().map(GroupedFinding::title).collect();
-        let (ended, others) = (again.ended.word(), others.join("; "));
+        let ended = again.ended.word();
+        let others = others.join("; ");
         return Err(CommandError::Message(format!(
             "even with {} expected, the run's verdict is {ended} ({others}); shrink the scenario first",
             signature.id

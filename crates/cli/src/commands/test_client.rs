@@ -167,7 +167,8 @@ fn run(
     let selection = selection(arguments);
     let jobs =
         arguments.jobs.unwrap_or(if arguments.server.is_some() { JOBS_WITH_BINARIES } else { JOBS }).into();
-    let (command, stop) = (&arguments.command, interrupt::flag());
+    let command = &arguments.command;
+    let stop = interrupt::flag();
     Suite { command, scenario, open, selection, expected, limit, jobs, stop, progress: &progress }
         .run()
         .map_err(|error| {

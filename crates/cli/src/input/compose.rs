@@ -114,8 +114,8 @@ pub(crate) fn import(
     let project = if arguments.has_real_passwords() { project.with_real_passwords() } else { project };
     let (mut imported, diagnostics) =
         project.with_changes(arguments.changes.clone()).import(&ComposeFolder(folder), &options);
-    if let Some(creation) =
-        imported.as_mut().and_then(|it| it.creation.as_mut()).filter(|_| !arguments.files.is_empty())
+    if let Some(creation) = imported.as_mut().and_then(|it| it.creation.as_mut())
+        && !arguments.files.is_empty()
     {
         let options: String = files.map(|file| format!(" -f {}", shell::quoted(file))).collect();
         *creation = creation.replace("docker compose exec", &format!("docker compose{options} exec"));

@@ -61,7 +61,8 @@ pub(crate) fn accept_stored(
     path: &Path,
     terminal: &Terminal,
 ) -> Result<(), CommandError> {
-    let (path, inherited) = (path.display(), inherited(scenario).join(" or "));
+    let path = path.display();
+    let inherited = inherited(scenario).join(" or ");
     if record.is_incomplete() {
         terminal.warning(&format!(
             "could not check whether the program has changed, because {path} has runs without a record of its files; \

@@ -90,7 +90,8 @@ pub(crate) fn variant(
     shown: &mut ShownWarnings,
     terminal: &Terminal,
 ) -> Result<(Scenario, u64), CommandError> {
-    let (mut common, mut has_foreign_variables) = (common.clone(), false);
+    let mut common = common.clone();
+    let mut has_foreign_variables = false;
     if !program.words.is_empty() {
         // Elsewhere, the command that it advises would be refused too.
         if cfg!(target_os = "linux") {

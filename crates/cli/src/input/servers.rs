@@ -125,7 +125,8 @@ impl OpenBuilds {
     /// Finds and identifies the binaries.
     pub(crate) fn open(arguments: &BuildArguments) -> Result<OpenBuilds, CommandError> {
         let patched = OpenBinaries::open(&arguments.of(Side::Patched))?;
-        let (given, base) = (patched.reopen(&arguments.servers)?, patched.reopen(&arguments.of(Side::Base))?);
+        let given = patched.reopen(&arguments.servers)?;
+        let base = patched.reopen(&arguments.of(Side::Base))?;
         // The baseline may share the paths of its `.gcda` files with the patched build.
         let is_measured = |binary: &Arc<dyn Binary>| given.0.iter().any(|(_, it)| Arc::ptr_eq(it, binary));
         let unmeasured = base.0.iter().filter(|(_, binary)| !is_measured(binary));

@@ -54,7 +54,8 @@ impl Destination {
 
     /// The same for a scenario, which may replace another one.
     pub(crate) fn for_scenario(path: &Path) -> Result<Destination, CommandError> {
-        let (target, failed) = (used_files::resolved(path), |error| cannot_write(path, &error));
+        let target = used_files::resolved(path);
+        let failed = |error| cannot_write(path, &error);
         if path.to_string_lossy().ends_with(std::path::is_separator) {
             return Err(failed(ErrorKind::IsADirectory.into()));
         }
@@ -71,7 +72,8 @@ impl Destination {
         used_files::claim(path)?;
         if let Some(folder) = path.parent() {
             fs::create_dir_all(folder).map_err(|error| {
-                let (path, folder) = (path.display(), folder.display());
+                let path = path.display();
+                let folder = folder.display();
                 CommandError::Message(format!(
                     "cannot write {path}: cannot create the folder {folder}: {error}"
                 ))

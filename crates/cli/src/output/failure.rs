@@ -11,7 +11,9 @@ use crate::output::{checks, reproduction};
 
 /// Ends the process after invalid arguments or a request for help. The arguments in the message are escaped.
 pub(crate) fn refused(error: &clap::Error) -> ! {
-    if let Some(file) = checks::junit_of_error(&error.render().to_string()).filter(|_| error.use_stderr()) {
+    if let Some(file) = checks::junit_of_error(&error.render().to_string())
+        && error.use_stderr()
+    {
         // The error goes to standard error in any case.
         let _ = io::stdout().write_all(file.as_bytes());
     }

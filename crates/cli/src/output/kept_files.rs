@@ -53,7 +53,9 @@ impl KeptFiles {
     /// Saves as many files as possible, and removes them from the run's discarded ones. Of two starts of a program, the
     /// later one wins.
     pub(crate) fn save(self, run: &mut Summary, terminal: &Terminal) -> Result<(), CommandError> {
-        let (mut contents, mut result, mut count) = (BTreeMap::new(), Ok(()), 0);
+        let mut contents = BTreeMap::new();
+        let mut result = Ok(());
+        let mut count = 0;
         for disk in self.disks.try_iter() {
             let disk = disk.map_err(|error| CommandError::Message(error.to_string()))?;
             for (path, bytes) in disk.written() {

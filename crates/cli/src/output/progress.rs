@@ -157,7 +157,8 @@ impl<'a> RunProgress<'a> {
         if self.watch.millis() < self.silence.as_millis() as f64 {
             return;
         }
-        let (now_s, until_s) = (Duration::from_nanos(now_ns).as_secs(), self.until_s);
+        let now_s = Duration::from_nanos(now_ns).as_secs();
+        let until_s = self.until_s;
         let text = match now_s <= until_s {
             true => format!("simulated {now_s} of {until_s} s"),
             false => format!("simulated {now_s} s; the run goes on until it is judged"),

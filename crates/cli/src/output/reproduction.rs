@@ -122,7 +122,8 @@ pub(crate) fn of_compared(
         servers.choices.retain(|choice| variant.binaries.iter().any(|used| used.nodes == choice.nodes));
         (common, servers)
     };
-    let ((common, servers), (_, planner)) = (options(variant), options(&comparison.variants[0]));
+    let (common, servers) = options(variant);
+    let (_, planner) = options(&comparison.variants[0]);
     let has_foreign_plan = variant.scenario.draws_everything() && planner.choices != servers.choices;
     let run = RunArguments {
         scenario: Some(arguments.scenario.clone()),
@@ -258,7 +259,8 @@ fn of_drawing(description: &SweepDefinition, builds: &BuildArguments, seed: u64)
 
 /// Leaves out the binaries of nodes that `derived` does not have, because `rcsim run` would refuse them.
 fn for_nodes_of(servers: &ServerArguments, original: &Scenario, derived: &Scenario) -> ServerArguments {
-    let (named, left) = (original.node_names(), derived.node_names());
+    let named = original.node_names();
+    let left = derived.node_names();
     let is_missing = |node: &String| named.contains(node) && !left.contains(node);
     let mut servers = servers.clone();
     servers.choices.retain(|choice| !choice.nodes.as_ref().is_some_and(is_missing));

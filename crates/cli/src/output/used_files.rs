@@ -117,7 +117,8 @@ impl FileUse {
     }
 
     fn collides_with(&self, other: &FileUse) -> bool {
-        let (own, others) = (&self.resolved, &other.resolved);
+        let own = &self.resolved;
+        let others = &other.resolved;
         (self.is_replaced || other.is_replaced)
             && (own.starts_with(others)
                 || others.starts_with(own)

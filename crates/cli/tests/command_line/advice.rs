@@ -22,7 +22,8 @@ fn confirmed_advice(scenario: &str, options: &[&str]) -> [Vec<String>; 2] {
         for (key, words, replicas) in
             [("with", &words[..], advice["wait_replicas"].as_u64()), ("without", &[], None)]
         {
-            let (mut writes, mut keys) = (0, 0);
+            let mut writes = 0;
+            let mut keys = 0;
             for seed in 1..=advice["seeds"].as_u64().unwrap() {
                 let run = report(&[&["-q", "--seed", &seed.to_string()], words].concat());
                 assert!(run["answer"]["advice"].is_null(), "-q tries no advice");

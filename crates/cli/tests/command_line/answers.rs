@@ -32,7 +32,8 @@ fn is_in(operation: &Value, slots: &Value) -> bool {
 fn check_outages(outages: &[Value], history: &[Value], name: &str) {
     let ms = |value: &Value| value.as_f64().unwrap_or(f64::MAX);
     for operation in history {
-        let (invoked, told) = (ms(&operation["invoked_ms"]), ms(&operation["told_ms"]));
+        let invoked = ms(&operation["invoked_ms"]);
+        let told = ms(&operation["told_ms"]);
         if operation["outcome"] == "ok" {
             let is_down = |shard: &&Value| {
                 ms(&shard["from_ms"]) < invoked
@@ -73,7 +74,8 @@ fn the_figures_agree_with_the_history() {
         let history: Vec<Value> =
             lines.lines().map(|line| serde_json::from_str(line).expect("JSON")).collect();
         let count = |outcome: &str| history.iter().filter(|it| it["outcome"] == outcome).count() as u64;
-        let (answer, requests) = (&run["answer"], &run["answer"]["requests"]);
+        let answer = &run["answer"];
+        let requests = &run["answer"]["requests"];
         check_outages(list(&answer["outages"]), &history, name);
         // The history also has the requests after a final heal. The suite's `answers` confirms the totals of such runs.
         if !answer["healed"].is_null() {

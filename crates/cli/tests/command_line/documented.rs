@@ -19,7 +19,8 @@ fn follow(page: &str, keep: Option<usize>) {
     let folder = empty_folder(&format!("follow-{}", page.replace(['/', '.'], "-")));
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(page);
     let text = fs::read_to_string(path).expect("the page is there");
-    let (mut followed, mut scenarios) = (0, 0);
+    let mut followed = 0;
+    let mut scenarios = 0;
     for (language, block) in blocks(&text) {
         if language == "json" {
             if keep == Some(scenarios) {

@@ -67,7 +67,8 @@ fn the_parts_of_a_comparison_are_merged_under_their_own_version() {
 #[test]
 fn a_resumed_comparison_runs_again_and_the_old_runs_are_kept() {
     let folder = empty_folder("resumed-comparison-0.2");
-    let (file, old) = (folder.join("runs.jsonl"), read(&stored("comparison-1.jsonl")));
+    let file = folder.join("runs.jsonl");
+    let old = read(&stored("comparison-1.jsonl"));
     fs::write(&file, &old).expect("a scratch file");
     let scenario = stored("scenario.json");
     let compare = |vary| rcsim(&["compare", path(&scenario), vary, "--seeds=1", "--out", path(&file)]);

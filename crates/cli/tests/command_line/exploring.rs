@@ -77,8 +77,8 @@ fn findings_are_grouped_and_the_command_and_the_kept_scenario_show_them_again() 
     let finding = &value["findings"][0];
     assert_eq!(value["findings"].as_array().map(Vec::len), Some(1), "{}", value["findings"]);
     assert_eq!(finding["id"], "expect-1-late");
-    let (failed, first) =
-        (finding["seeds"].as_u64().expect("a count"), finding["first_seed"].as_str().expect("a seed"));
+    let failed = finding["seeds"].as_u64().expect("a count");
+    let first = finding["first_seed"].as_str().expect("a seed");
     assert!((1..30).contains(&failed), "some seeds fail and some pass: {failed}");
     assert_eq!(finding["command"], format!("rcsim run - --seed {first}"));
     let again = run_text(SOMETIMES, &["--seed", first, "--format", "json"]);
@@ -117,7 +117,8 @@ fn a_nemesis_is_kept_as_the_plan_that_its_seed_draws() {
 #[test]
 #[ignore = "slow"]
 fn a_sweep_that_was_killed_goes_on_and_ends_with_the_same_bytes() {
-    let (whole, torn) = (free_path("whole"), free_path("torn"));
+    let whole = free_path("whole");
+    let torn = free_path("torn");
     for out in [&whole, &torn] {
         explore_text(SOMETIMES, &["--seeds", "20", "--out", path(out)]);
     }
@@ -166,7 +167,8 @@ fn a_swarm_leaves_families_out_and_each_seed_can_be_shown_again() {
 #[test]
 #[ignore = "slow"]
 fn guided_runs_plain_seeds() {
-    let (guided, plain) = (free_path("guided"), free_path("unguided"));
+    let guided = free_path("guided");
+    let plain = free_path("unguided");
     let told = explore_text(FAMILIES, &["--seeds", "5", "--guided", "--out", path(&guided)]);
     assert!(told.stderr.contains("--guided is deprecated and runs plain seeds"), "{}", told.stderr);
     let expected = explore_text(FAMILIES, &["--seeds", "5", "--out", path(&plain)]);
@@ -191,7 +193,8 @@ fn guided_folder(name: &str) -> PathBuf {
 
 #[test]
 fn a_finished_guided_sweep_is_reported_and_merged_with_its_own_plans() {
-    let (old, merged) = (guided_folder("guided-whole"), free_path("guided-merged"));
+    let old = guided_folder("guided-whole");
+    let merged = free_path("guided-merged");
     let plans = contents(&old.join("failures"));
     let resumed = rcsim(&["explore", "--resume", path(&old)]);
     let joined = rcsim(&["merge", path(&old), "--out", path(&merged)]);
@@ -218,10 +221,11 @@ fn a_killed_guided_sweep_keeps_its_failures_in_the_verdict() {
 #[test]
 #[ignore = "slow"]
 fn an_unfinished_guided_sweep_without_failures_is_moved_aside_and_starts_again_with_plain_seeds() {
-    let (old, plain) = (guided_folder("guided-torn"), free_path("guided-afresh"));
+    let old = guided_folder("guided-torn");
+    let plain = free_path("guided-afresh");
     let results = |out: &Path| fs::read_to_string(out.join("results.jsonl")).expect("results");
-    let (lines, plans) =
-        (String::from_iter(results(&old).split_inclusive('\n').take(30)), contents(&old.join("failures")));
+    let lines = String::from_iter(results(&old).split_inclusive('\n').take(30));
+    let plans = contents(&old.join("failures"));
     fs::write(old.join("results.jsonl"), &lines).expect("a shorter file");
     let resumed = rcsim(&["explore", "--resume", path(&old)]);
     assert!(resumed.stderr.contains("starts again with plain seeds"), "{}", resumed.stderr);
@@ -252,7 +256,9 @@ fn shards_are_joined_to_the_same_bytes_as_a_sweep_of_one_piece() {
 
 #[test]
 fn a_sweep_has_the_same_page_when_it_is_made_resumed_or_merged() {
-    let (folder, merged, page) = (free_path("paged"), free_path("paged-again"), scratch("sweep.html"));
+    let folder = free_path("paged");
+    let merged = free_path("paged-again");
+    let page = scratch("sweep.html");
     let html = ["--html", path(&page)];
     let read = |ended: CommandOutput| {
         let text = fs::read_to_string(&page).expect(&ended.stderr);
@@ -269,7 +275,9 @@ fn a_sweep_has_the_same_page_when_it_is_made_resumed_or_merged() {
 #[test]
 #[ignore = "slow"]
 fn parts_that_are_missing_are_told_and_can_be_made_later() {
-    let (whole, part, joined) = (free_path("of-two"), free_path("one-of-two"), free_path("joined-of-two"));
+    let whole = free_path("of-two");
+    let part = free_path("one-of-two");
+    let joined = free_path("joined-of-two");
     explore_text(SOMETIMES, &["--seeds", "8", "--out", path(&whole)]);
     explore_text(SOMETIMES, &["--seeds", "8", "--shard", "2/2", "--out", path(&part)]);
     let ended = rcsim(&["merge", path(&part), "--out", path(&joined)]);
@@ -352,7 +360,9 @@ fn what_cannot_be_swept_is_told() {
     told(rcsim(&["explore", "--exhaustive", "--runs", "1"]), "--exhaustive needs a scenario");
     told(rcsim(&["explore", "lessons/hello", "--shard", "5/4"]), "write a shard as NUMBER/TOTAL");
     told(rcsim(&["explore", "lessons/hello", "--seeds", "3", "--shard", "1/4"]), "not enough for 4 shards");
-    let (one, other, both) = (free_path("of-one"), free_path("of-other"), free_path("of-both"));
+    let one = free_path("of-one");
+    let other = free_path("of-other");
+    let both = free_path("of-both");
     explore_text(WEAKNESS, &["--seeds", "2", "--shard", "1/2", "--out", path(&one)]);
     explore_text(SOMETIMES, &["--seeds", "2", "--shard", "2/2", "--out", path(&other)]);
     told(

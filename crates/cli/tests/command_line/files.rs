@@ -10,7 +10,9 @@ const QUIET: &str = r#"{ "name": "quiet", "until": "1s" }"#;
 fn the_folder_of_a_result_is_made() {
     let folder = free_path("results");
     let file = |name: &str| folder.join(format!("{name}/new/{name}"));
-    let (trace, page, history) = (file("trace.ndjson"), file("run.html"), file("history.edn"));
+    let trace = file("trace.ndjson");
+    let page = file("run.html");
+    let history = file("history.edn");
     let options = ["--trace", path(&trace), "--html", path(&page), "--history", path(&history)];
     let ended = rcsim_reading(QUIET, &[&["run", "-"], options.as_slice()].concat());
     assert_eq!(ended.code, 0, "{}", ended.stderr);

@@ -30,7 +30,8 @@ fn link(timeout: u32) -> String {
 fn every_file_of_a_folder_gets_its_row_after_the_hint_and_the_seeds_have_changed() {
     let saved =
         json!({ "answer-to": exercise("old", 1, "9s"), "settings": { "cluster-node-timeout": "1s" } });
-    let (good, solved) = (link(1_000), "solved on 2 seeds");
+    let good = link(1_000);
+    let solved = "solved on 2 seeds";
     let files = [
         ("a, é/answer.json", format!("\u{feff}{saved:#}").replace('\n', "\r\n"), solved),
         ("b/answer.json", exercise("old", 1, "8s").to_string(), "not solved on 2 of 2"),

@@ -285,7 +285,8 @@ fn a_run_without_a_rule_says_so_and_names_the_command_that_repeats_it() {
     let plain = run(&[]);
     assert!(plain.stdout.contains("data-age on n1"), "{}", plain.stdout);
     let ended = run(&["--without", "fail-ends,rank-delays", "--without", "data-age"]);
-    let (head, command) = ("fail-ends, rank-delays", "--without fail-ends,rank-delays,data-age");
+    let head = "fail-ends, rank-delays";
+    let command = "--without fail-ends,rank-delays,data-age";
     assert!(ended.stdout.contains("data-age") && ended.stdout.contains(command), "{}", ended.stdout);
     assert!(
         ended.stdout.contains("rank-delays, data-age") || ended.stdout.contains(head),

@@ -99,7 +99,8 @@ fn a_repair_that_loses_the_data_set_says_so_and_comes_last() {
 #[test]
 #[ignore = "slow"]
 fn sweeps_and_comparisons_count_lost_keys_also_from_stored_results() {
-    let (sweep, comparison) = (free_path("lost-keys-sweep"), free_path("lost-keys-comparison"));
+    let sweep = free_path("lost-keys-sweep");
+    let comparison = free_path("lost-keys-comparison");
     let first = call("explore", &[WIPE, READER], &format!("--seeds 2 --out {}", path(&sweep)));
     for swept in [first, rcsim(&["explore", "--resume", path(&sweep)])] {
         assert_says(&swept, "lost 2,000,000 keys (2GB) of the data set, in 2 of 2 runs");

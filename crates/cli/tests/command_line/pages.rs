@@ -62,7 +62,8 @@ fn check_page(page: &str, server: Option<&Path>) {
         return;
     }
     let transcripts = session::run(page, &blocks, server);
-    let (mut renewed, mut errors) = (text.clone(), Vec::new());
+    let mut renewed = text.clone();
+    let mut errors = Vec::new();
     // Backwards, so that the positions of the remaining blocks stay valid.
     for (block, transcripts) in blocks.iter().zip(transcripts).rev() {
         match transcripts.and_then(|transcripts| render(block, &transcripts)) {

@@ -64,10 +64,8 @@ fn a_line_comes_after_the_requests_that_were_sent_while_it_was_printed() {
 #[test]
 #[ignore = "slow"]
 fn a_lost_write_that_was_repeated_is_not_said_to_be_missing_still() {
-    let (timeline, code) = (
-        r#"{ "when": { "command": "SET" }, "lose-write": true, "for": "1s" }"#,
-        "ask('SET b 1'); time.sleep(0.5); ask('SET b 1', b'n4')",
-    );
+    let timeline = r#"{ "when": { "command": "SET" }, "lose-write": true, "for": "1s" }"#;
+    let code = "ask('SET b 1'); time.sleep(0.5); ask('SET b 1', b'n4')";
     assert_in_order(
         &run("report-repeated", timeline, code, "app run", 0),
         &["(SET) was missing on n4 at T+"],

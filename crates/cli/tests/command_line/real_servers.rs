@@ -91,7 +91,8 @@ fn real_and_simulated_servers_do_what_the_first_example_says() {
     let page = page.expect("the page is there");
     let block = page.split("```").nth(1).and_then(|block| block.strip_prefix("text\n")).expect("an example");
     let first = free_ports(PORTS);
-    let (orders, real) = (first + 6, first + 7);
+    let orders = first + 6;
+    let real = first + 7;
     let mut script = block.replace("--bus", "--bus --port 7000");
     for (documented, port) in [("7000", first), ("7006", orders), ("8000", real)] {
         script = script.replace(documented, &port.to_string());
@@ -129,7 +130,8 @@ struct MixedCluster {
 impl MixedCluster {
     fn start() -> MixedCluster {
         let n1 = free_ports(PORTS);
-        let (real, name) = (n1 + 7, format!("real-{}", n1 + 7));
+        let real = n1 + 7;
+        let name = format!("real-{}", n1 + 7);
         let timeline = json!([
             { "id": "early", "at": "0s", "partition": [[name], ["*"]], "for": "1ms" },
             { "when": { "event": "promoted", "node": name }, "network": { "between": [name, "n2"], "latency": "1ms" } },

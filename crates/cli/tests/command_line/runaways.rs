@@ -39,7 +39,9 @@ impl Limited {
     }
 
     fn ask_lab(&self, request: &Value) -> Value {
-        let (mut socket, body, mut response) = (self.connect(), request.to_string(), String::new());
+        let mut socket = self.connect();
+        let body = request.to_string();
+        let mut response = String::new();
         let head = format!("POST /ask HTTP/1.1\r\nHost: {}\r\nContent-Length: {}", self.address, body.len());
         socket.write_all(format!("{head}\r\n\r\n{body}").as_bytes()).expect("it reads");
         socket.read_to_string(&mut response).expect("it answers");
@@ -125,7 +127,8 @@ fn a_served_cluster_refuses_what_does_not_fit_into_the_machine() {
     assert!(blocked.lines().next().expect("it answers").expect("a line").starts_with("-OOM rcsim"));
     let hungry = ask(r#"EVAL "local text = 'a' for i = 1, 27 do text = text .. text end" 0"#);
     assert!(hungry.contains("not enough memory"), "{hungry}");
-    let (mut wordy, mut refusal) = (serving.connect(), String::new());
+    let mut wordy = serving.connect();
+    let mut refusal = String::new();
     wordy.write_all(format!("*1000000\r\n{}", "$1\r\nb\r\n".repeat(1_000_000)).as_bytes()).expect("it reads");
     wordy.read_to_string(&mut refusal).expect("it answers and closes");
     assert!(refusal.starts_with("-OOM rcsim has no memory for this request"), "{refusal}");
@@ -155,10 +158,8 @@ fn assert_all_nodes_can_save(serving: &Limited) {
 fn the_lab_refuses_a_run_that_needs_too_much_memory_and_goes_on() {
     let lab = Limited::start(&["lab"]);
     let run = |argv: &[&str]| {
-        let (timeline, cluster) = (
-            json!([{ "at": "1s", "command": { "node": "n1", "argv": argv } }]),
-            json!({ "settings": { "enable-debug-command": "yes" } }),
-        );
+        let timeline = json!([{ "at": "1s", "command": { "node": "n1", "argv": argv } }]);
+        let cluster = json!({ "settings": { "enable-debug-command": "yes" } });
         let scenario = json!({ "name": "x", "cluster": cluster, "timeline": timeline, "until": "2s" });
         lab.ask_lab(&json!({ "ask": "run", "scenario": scenario }))
     };

@@ -75,7 +75,8 @@ fn fingerprint(ended: &CommandOutput) -> String {
 #[test]
 fn without_arguments_a_short_introduction_begins_at_the_crash_and_ends_with_next_steps() {
     let ended: CommandOutput = command(&[]).env_remove("COLUMNS").output().expect("the binary starts").into();
-    let (text, lines) = (&ended.stdout, ended.stdout.lines().collect::<Vec<_>>());
+    let text = &ended.stdout;
+    let lines = ended.stdout.lines().collect::<Vec<_>>();
     assert_eq!(ended.code, 0, "{text}{}", ended.stderr);
     assert!(lines.len() <= 40 && lines.iter().all(|line| line.chars().count() <= 100), "{text}");
     assert!(lines[3].contains("! fault or action, v worse, ^ better"), "{text}");
@@ -188,7 +189,8 @@ fn ndjson_is_an_object_per_event_and_then_the_summary_and_so_is_a_trace() {
     let lines = |text: &str| -> Vec<Value> {
         text.lines().map(|line| serde_json::from_str(line).expect("each line is an object")).collect()
     };
-    let (shown, traced) = (lines(&ended.stdout), lines(&fs::read_to_string(&file).expect("the trace")));
+    let shown = lines(&ended.stdout);
+    let traced = lines(&fs::read_to_string(&file).expect("the trace"));
     let (summary, events) = shown.split_last().expect("lines");
     assert_eq!(keys(summary), KEYS);
     assert!(events.len() > 20);
@@ -245,7 +247,10 @@ fn set_replaces_a_value_and_until_ends_the_run_earlier() {
 #[test]
 fn quiet_says_less_and_verbose_more() {
     let lines = |arguments: &[&str]| run_text(CRASH, arguments).stdout.lines().count();
-    let (quiet, usual, verbose, everything) = (lines(&["-q"]), lines(&[]), lines(&["-v"]), lines(&["-vv"]));
+    let quiet = lines(&["-q"]);
+    let usual = lines(&[]);
+    let verbose = lines(&["-v"]);
+    let everything = lines(&["-vv"]);
     assert!(
         quiet < usual && usual < verbose && verbose < everything,
         "{quiet} {usual} {verbose} {everything}"

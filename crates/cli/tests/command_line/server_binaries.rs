@@ -233,7 +233,8 @@ fn binary_processes_end_with_the_command_after_ctrl_c_and_after_kill_9() {
     let place = Workplace::new("signals");
     for is_ctrl_c in [true, false] {
         let (mut child, servers) = place.stopped_run();
-        let (process, _open_input) = (Pid::from_child(&child), child.stdin.take());
+        let process = Pid::from_child(&child);
+        let _open_input = child.stdin.take();
         let sent = if is_ctrl_c {
             kill_process_group(process, Signal::INT)
         } else {

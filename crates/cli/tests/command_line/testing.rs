@@ -245,7 +245,8 @@ fn a_failed_check_does_not_hide_behind_a_test_that_gave_up() {
 #[test]
 #[ignore = "slow"]
 fn a_saved_finding_survives_edits_and_needs_its_request() {
-    let (folder, moved) = (workplace("test-saved"), workplace("test-saved-elsewhere"));
+    let folder = workplace("test-saved");
+    let moved = workplace("test-saved-elsewhere");
     let report = bash(&folder, &format!("rcsim test --shard 1/99 --html x.html -- {SHOP} counts"), 1);
     assert_says(
         &report,

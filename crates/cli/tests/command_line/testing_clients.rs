@@ -314,7 +314,8 @@ fn a_client_that_refuses_the_long_channel_name_fails_but_one_that_cannot_connect
 #[ignore = "slow"]
 fn a_recorded_failure_is_expected_and_the_adapters_words_stay_text() {
     let folder = empty_folder("expected-failures");
-    let (known, page) = (folder.join("known.txt"), folder.join("client.html"));
+    let known = folder.join("known.txt");
+    let page = folder.join("client.html");
     let script = format!("{GREETING}; read line; echo '<script>' >&2; exit 3");
     let first = with_script(&format!("--write-expected {} --html {}", path(&known), path(&page)), &script);
     assert!(first.code == 1 && first.stdout.contains("failed stays-alive"), "{first:?}");

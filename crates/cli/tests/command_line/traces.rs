@@ -53,7 +53,9 @@ fn traces_of_all_formats_come_from_one_run_and_do_not_change_it() {
 fn a_capture_has_the_messages_of_the_bus_and_the_commands_of_clients_byte_for_byte() {
     let (_, files) = traced(&["bytes.pcapng"]);
     let mut reader = PcapNgReader::new(fs::File::open(&files[0]).expect("the capture")).expect("pcapng");
-    let (mut registry, mut kinds, mut streams) = (Registry::new(), BTreeSet::new(), BTreeMap::new());
+    let mut registry = Registry::new();
+    let mut kinds = BTreeSet::new();
+    let mut streams = BTreeMap::new();
     while let Some(block) = reader.next_block() {
         let (block, _) = block.expect("a block");
         let Block::EnhancedPacket(packet) = block else { continue };

@@ -117,7 +117,8 @@ fn a_resumed_or_merged_sweep_still_requires_judged_runs() {
 #[test]
 fn stored_results_without_a_judgement_do_not_count_as_judged() {
     let folder = free_path("no-judgement");
-    let (path, results) = (folder.display().to_string(), folder.join("results.jsonl"));
+    let path = folder.display().to_string();
+    let results = folder.join("results.jsonl");
     assert_eq!(explore(CALM, &["--out", &path]).code, 0);
     let lines = fs::read_to_string(&results).expect("the results");
     fs::write(&results, lines.replacen("\"judgement\"", "\"other\"", 1)).expect("target/ can be written");

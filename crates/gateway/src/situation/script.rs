@@ -35,7 +35,8 @@ pub(super) struct Script {
 
 impl Script {
     pub(super) fn new(gateway: &Gateway, key: &str) -> Result<Script, String> {
-        let (simulation, slot) = (gateway.simulation(), key_slot(key.as_bytes()));
+        let simulation = gateway.simulation();
+        let slot = key_slot(key.as_bytes());
         let mut nodes = simulation.nodes();
         nodes.retain(|node| matches!(node.role, "master" | "replica"));
         let master_of = |it: Slot| simulation.nodes_of(&Target::MasterOf(SlotRef::Slot(it.number()))).pop();
@@ -149,7 +150,8 @@ impl Script {
 
     /// Gives the added shard a few slots of another.
     pub(super) fn fill_new_shard(&self) -> Result<Orders, String> {
-        let (from, to) = (self.other_master()?, self.new_node.clone());
+        let from = self.other_master()?;
+        let to = self.new_node.clone();
         Ok([change(Change::Reshard { from, to, slots: SLOTS_OF_NEW_SHARD }), advance_s(2)].concat())
     }
 

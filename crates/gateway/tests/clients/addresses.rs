@@ -33,7 +33,8 @@ fn orders_that_lead_past_the_gateway_are_refused() {
         assert!(refusal.ends_with(&format!("another machine; leave out \"{key}\"")), "{order}: {refusal}");
     }
     gateway.act("crash n1").expect("a plain order");
-    let (who, simulation) = (Target::Node("n1".to_owned()), gateway.simulation_mut());
+    let who = Target::Node("n1".to_owned());
+    let simulation = gateway.simulation_mut();
     simulation.act(Action::Restart { who, disk: DiskContents::Kept, address: Address::New });
     simulation.run_for(Span::from_secs(3));
     let nodes = simulation.command("n2", ["CLUSTER", "NODES"]).expect("there is an n2").expect("it runs");

@@ -20,7 +20,8 @@ fn it_can_stand_where_an_entry_needs_a_name() {
         r#"{ "when": { "command": "DECR" }, "restart": "n2", "old-address-of": "it" }"#,
         r#"{ "when": { "command": "INCR" }, "rollout": "it" }"#,
     ]);
-    let (mut n1, mut n3) = (stage.client("n1"), stage.client("n3"));
+    let mut n1 = stage.client("n1");
+    let mut n3 = stage.client("n3");
     assert_eq!(n3.ask("INCR a"), "1");
     stage.play(&["advance 2s"]);
     assert_eq!((n1.ask("PING").as_str(), n3.read_reply()), ("PONG", None));

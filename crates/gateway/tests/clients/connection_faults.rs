@@ -8,7 +8,9 @@ use super::stage::Stage;
 
 /// The offsets at which reads have ended inside the reply to an ECHO.
 fn cuts_of_echo(client: &mut TestClient) -> Vec<usize> {
-    let (expected, mut bytes, mut ends) = ("$5\r\nä€\r\n".as_bytes(), Vec::new(), Vec::new());
+    let expected = "$5\r\nä€\r\n".as_bytes();
+    let mut bytes = Vec::new();
+    let mut ends = Vec::new();
     client.send(&["ECHO ä€"]);
     while bytes.len() < expected.len() {
         let mut piece = [0; 64];
@@ -82,7 +84,9 @@ fn split_output_is_delivered_before_a_close() {
 #[test]
 fn open_connections_break_in_the_middle_of_their_next_reply() {
     let stage = Stage::new();
-    let (mut hit, mut spared, mut half) = (stage.client("n1"), stage.client("n1"), String::new());
+    let mut hit = stage.client("n1");
+    let mut spared = stage.client("n1");
+    let mut half = String::new();
     assert_eq!([hit.ask("PING"), spared.ask("PING")], ["PONG"; 2]);
     stage.play(&["truncate-replies n1"]);
     hit.send(&["ECHO abcdefghi"]);

@@ -9,7 +9,8 @@ fn an_injected_reply_takes_the_place_of_a_command_with_keys() {
     let stage = Stage::new();
     stage.play(&["inject-reply n1 2 -TRYAGAIN two  blanks"]);
     assert_eq!(stage.client("n3").ask("INCR a"), "1");
-    let (mut n1, error) = (stage.client("n1"), "-TRYAGAIN two  blanks");
+    let mut n1 = stage.client("n1");
+    let error = "-TRYAGAIN two  blanks";
     assert_eq!(
         n1.ask_all(&["PING", "INCR b", "ECHO x", "INCR b", "INCR b"]),
         ["PONG", error, "x", error, "1"]

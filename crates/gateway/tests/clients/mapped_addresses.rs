@@ -9,7 +9,8 @@ fn clients_see_mapped_addresses_until_heal() {
     if let Err(why) = stage.0.order("announce-ipv6") {
         return assert!(why.to_string().contains("needs IPv6"), "{why}");
     }
-    let (mut n1, port) = (stage.client("n1"), |node| stage.address(node).port());
+    let mut n1 = stage.client("n1");
+    let port = |node| stage.address(node).port();
     stage.play(&["move-slot 3300 n2 half"]);
     assert_eq!(n1.ask("GET a"), format!("-MOVED 15495 ::ffff:127.0.0.1:{}", port("n3")));
     assert_eq!(n1.ask("GET b"), format!("-ASK 3300 ::ffff:127.0.0.1:{}", port("n2")));

@@ -499,7 +499,8 @@ fn a_client_asks_what_has_happened_since_the_last_reset() {
             let mut orders = TestClient::connect(port).expect("the gateway listens");
             assert_eq!(orders.ask("RCSIM crash n1"), "OK");
             assert_eq!(orders.ask("RCSIM until promoted"), "OK");
-            let (story, events) = (orders.ask("RCSIM story"), orders.ask("RCSIM events"));
+            let story = orders.ask("RCSIM story");
+            let events = orders.ask("RCSIM events");
             assert_eq!(orders.ask("RCSIM reset"), "OK");
             (story, events, orders.ask("RCSIM events"))
         });
@@ -529,7 +530,8 @@ const LIMITER: &str = "local times = redis.call('INCR', KEYS[1])
 fn ordinary_programs_live_through_a_failover() {
     serve(20_000 + (std::process::id() % 900) as u16, Pace::on_demand(), |ports| {
         let connect = |node: usize| TestClient::connect(ports[node]).expect("the node listens");
-        let (mut master, mut replica) = (connect(0), connect(3));
+        let mut master = connect(0);
+        let mut replica = connect(3);
         let limited =
             |client: &mut TestClient| client.ask_words(&["EVAL", LIMITER, "1", "limit:{b}", "60000", "2"]);
         // Sessions in hashes, a limiter, a leaderboard, a queue in a stream, and one in a list that a client waits for.

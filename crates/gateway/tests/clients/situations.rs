@@ -56,7 +56,8 @@ fn failovers_and_commands_take_effect_in_a_cluster_with_a_password_which_stays_s
         gateway.order(order).unwrap_or_else(|why| panic!("{why}"));
     }
     let nodes = gateway.simulation().nodes();
-    let (reset, promoted) = (&nodes[0], &nodes[3]);
+    let reset = &nodes[0];
+    let promoted = &nodes[3];
     assert!(reset.role == "master" && reset.slots.is_empty() && !promoted.slots.is_empty(), "{nodes:?}");
     let refusal = gateway.order("send n2,n3 CONFG SET masterauth sesame").expect_err("it has a typo");
     assert!(refusal.to_string().contains("n2 replies: ERR"), "{refusal}");
@@ -95,7 +96,8 @@ fn a_test_gets_its_turn_after_each_step() {
 
 /// What `look` finds after each step of a situation on the shard of n1.
 fn after_each_step<T>(name: &str, look: impl Fn(&Stage) -> T) -> Vec<T> {
-    let (stage, mut found) = (Stage::new(), Vec::new());
+    let stage = Stage::new();
+    let mut found = Vec::new();
     stage.0.situation(name, "b", |_, _| found.push(look(&stage))).expect("it applies");
     found
 }
@@ -150,7 +152,8 @@ fn a_master_that_is_switched_off_closes_old_connections_and_answers_no_new_one()
 
 #[test]
 fn after_an_outage_the_map_lists_replicas_that_close_new_connections() {
-    let (stage, mut step) = (Stage::new(), 0);
+    let stage = Stage::new();
+    let mut step = 0;
     let look = |_: &str, _| {
         step += 1;
         if step == 2 {
@@ -165,7 +168,8 @@ fn after_an_outage_the_map_lists_replicas_that_close_new_connections() {
 
 #[test]
 fn at_the_fifth_slow_move_the_new_owner_sends_one_subscriber_back() {
-    let (stage, mut detours) = (Stage::new(), 0);
+    let stage = Stage::new();
+    let mut detours = 0;
     let look = |says: &str, _| {
         if let Some((moved, _)) = says.split_once(", which redirects") {
             detours += 1;
@@ -195,7 +199,8 @@ fn a_slow_move_disconnects_the_uninvolved_master_and_once_the_target() {
 
 #[test]
 fn a_returning_shard_refuses_one_subscriber_but_not_with_default_settings() {
-    let (stage, mut refusals) = (Stage::new(), 0);
+    let stage = Stage::new();
+    let mut refusals = 0;
     let look = |says: &str, _| {
         if says.ends_with("refuses the first SSUBSCRIBE") {
             refusals += 1;
@@ -211,7 +216,8 @@ fn a_returning_shard_refuses_one_subscriber_but_not_with_default_settings() {
 
 #[test]
 fn a_repointed_address_redirects_only_old_connections_to_itself() {
-    let (stage, mut step) = (Stage::new(), 0);
+    let stage = Stage::new();
+    let mut step = 0;
     let mut old = stage.client("n1");
     assert_eq!(old.ask("INCR {b}:count"), "1");
     let look = |_: &str, _| {

@@ -162,7 +162,8 @@ impl Gate {
     }
 
     fn definition(&self) -> Result<SweepDefinition, Error> {
-        let (first, last) = (*self.seeds.start(), *self.seeds.end());
+        let first = *self.seeds.start();
+        let last = *self.seeds.end();
         let count = last.checked_sub(first).map_or(0, |more| more.saturating_add(1));
         Ok(SweepDefinition {
             version: rcsim_explore::VERSION.to_owned(),
@@ -190,7 +191,8 @@ impl Gate {
             definition,
             gated,
             of_change: &|change, side| {
-                let (file, scenario) = (change.file_name(), change.scenario().unwrap_or(&self.scenario));
+                let file = change.file_name();
+                let scenario = change.scenario().unwrap_or(&self.scenario);
                 match change.mark.needs_a_gate() {
                     // Shrinking may have changed the seed.
                     true => self.command_of_pair(&file, scenario.seed.unwrap_or(change.run_seed)),

@@ -111,10 +111,14 @@ enum Step {
 impl<T: ValueTree<Value = (Case, Option<Timeline>)>> CaseTree<T> {
     /// Moves to the next candidate whose result is unknown. Returns `false` if shrinking is over.
     fn advance(&mut self, mut has_failed: bool) -> bool {
-        let Some(smallest) = self.smallest.clone().filter(|_| self.step != Step::Smallest) else {
+        let Some(smallest) = self.smallest.clone() else {
             return false;
         };
-        let (failing, simpler) = (smallest.case(), smallest.faults.simpler());
+        if self.step == Step::Smallest {
+            return false;
+        }
+        let failing = smallest.case();
+        let simpler = smallest.faults.simpler();
         loop {
             self.current = smallest.clone();
             match self.step {

@@ -71,7 +71,8 @@ impl FaultList {
     /// Variants that are simpler or equal, those that save the most first. A fault always keeps its end.
     pub(super) fn simpler(&self) -> Vec<FaultList> {
         let with = |faults: Vec<Fault>| FaultList { faults, ..*self };
-        let (faults, indexes) = (&self.faults, 0..self.faults.len());
+        let faults = &self.faults;
+        let indexes = 0..self.faults.len();
         let mut all = Vec::from_iter(faults.iter().map(|fault| with(vec![fault.clone()])));
         all.extend(indexes.clone().map(|index| with([&faults[..index], &faults[index + 1..]].concat())));
         all.retain(|it| it.faults.len() >= self.fewest);

@@ -158,7 +158,8 @@ pub(super) struct Fault {
 
 /// Any action.
 pub(super) fn random_action() -> impl Strategy<Value = RandomAction> + Clone {
-    let (gap_ms, length_ms) = (0_u64..5_000, SHORTEST_MS..8_000);
+    let gap_ms = 0_u64..5_000;
+    let length_ms = SHORTEST_MS..8_000;
     let index = any::<Index>;
     (index(), gap_ms, length_ms, index(), any::<u64>(), proptest::array::uniform(any::<u16>())).prop_map(
         |(family, gap_ms, length_ms, node, companions, parameters)| RandomAction {
@@ -259,7 +260,8 @@ impl Fault {
 
     /// The timeline actions in this cluster, with their times in ms. Empty if two nodes are needed and there is only one.
     pub(super) fn actions(&self, scenario: &Scenario) -> Vec<(u64, Action)> {
-        let ((shards, ranks), nodes) = (shards_and_ranks(scenario), scenario.node_names());
+        let (shards, ranks) = shards_and_ranks(scenario);
+        let nodes = scenario.node_names();
         let mut candidates = Vec::new();
         for node in self.nodes.iter().map(|(shard, rank)| shard % shards + shards * (ranks - 1).min(*rank)) {
             candidates.extend(Some(node).filter(|node| !candidates.contains(node)));
@@ -368,7 +370,8 @@ fn failover(node: &str, choices: &mut ShrinkingChoices<'_>) -> Action {
 /// Moves some slots from the master with the index `source` to another master; `None` if there is no other.
 fn reshard(masters: &[String], source: usize, choices: &mut ShrinkingChoices<'_>) -> Option<Action> {
     let others = Some(masters.len() - 1).filter(|others| *others > 0)?;
-    let (from, to) = (&masters[source], &masters[(source + 1 + choices.index(others)) % masters.len()]);
+    let from = &masters[source];
+    let to = &masters[(source + 1 + choices.index(others)) % masters.len()];
     let slots = choices.amount(1, 100);
     let line = format!(
         "--cluster reshard {to} --cluster-from {{id-of:{from}}} --cluster-to {{id-of:{to}}} \

@@ -56,7 +56,8 @@ pub fn swarms(
     actions: RangeInclusive<usize>,
 ) -> impl Strategy<Value = Timeline> + Clone + use<> {
     assert!(!families.is_empty(), "there must be at least one family");
-    let (families, fewest) = (families.to_vec(), *actions.start());
+    let families = families.to_vec();
+    let fewest = *actions.start();
     (vec(any::<bool>(), families.len()), vec(random_action(), actions)).prop_map(move |(mask, actions)| {
         let chosen = families.iter().zip(mask).filter(|(_, is_in)| *is_in).map(|(family, _)| *family);
         let mut chosen: Vec<Family> = chosen.collect();

@@ -101,7 +101,9 @@ impl CrashLog {
     pub(crate) fn finish(&self, exit: Exit) -> Option<(ExitCause, Option<CrashReport>)> {
         // Writing a crash report reads memory freely, so a sanitizer may object to it.
         let is_first_report = exit == Exit::Signal(SIGABRT) && self.report.is_none();
-        if let Some(report) = self.sanitizer.finish().filter(|_| is_first_report) {
+        if let Some(report) = self.sanitizer.finish()
+            && is_first_report
+        {
             return Some((ExitCause::Signal, Some(report)));
         }
         let empty = ParsedReport::default();
@@ -350,7 +352,8 @@ mod tests {
     fn a_hang_has_its_stack_but_the_same_signature_as_any_other() {
         let report =
             |line: &str| finish(&[line], Exit::Spinning).and_then(|(_, report)| report).expect("a hang");
-        let (traced, other) = (report(&format!("# Loading{HANG_STACK}f < +0x1 < main")), report("# Ready"));
+        let traced = report(&format!("# Loading{HANG_STACK}f < +0x1 < main"));
+        let other = report("# Ready");
         assert_eq!(traced.stack, ["f", "+0x1", "main"]);
         assert_eq!((other.signature, other.stack.len()), (traced.signature, 0));
     }

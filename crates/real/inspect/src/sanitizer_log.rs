@@ -49,7 +49,10 @@ impl SanitizerLog {
 
     /// The report with which the server was ended.
     pub(crate) fn finish(&self) -> Option<CrashReport> {
-        let summary = self.summary.as_ref().filter(|_| self.is_complete)?;
+        let summary = self.summary.as_ref()?;
+        if !self.is_complete {
+            return None;
+        }
         let (tool, rest) = summary.split_once(": ")?;
         let kind = rest.split(' ').next()?;
         // The stack of the error follows its first line, or the line with the size of the access.

@@ -35,8 +35,9 @@ fn new_job(process: RawHandle, limits: &Limits) -> io::Result<OwnedHandle> {
     // SAFETY: both arguments are optional, and the result is null or a handle that nothing else owns.
     let job = unsafe { HandleOrNull::from_raw_handle(CreateJobObjectW(null(), null())) };
     let job = OwnedHandle::try_from(job).map_err(|_| io::Error::last_os_error())?;
-    let (handle, limits, size) =
-        (job.as_raw_handle(), std::ptr::from_ref(limits).cast(), size_of::<Limits>() as u32);
+    let handle = job.as_raw_handle();
+    let limits = std::ptr::from_ref(limits).cast();
+    let size = size_of::<Limits>() as u32;
     // SAFETY: both handles are open, and the limits have the type and size of their class.
     let is_done = unsafe {
         SetInformationJobObject(handle, JobObjectExtendedLimitInformation, limits, size) != 0

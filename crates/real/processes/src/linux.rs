@@ -95,7 +95,8 @@ fn print_version(executable: &Arc<Executable>) -> Result<String, BinaryError> {
         reports_steps: false,
     };
     let mut server = Server::start(executable, "redis-server", launch)?;
-    let (mut text, mut outputs) = (Vec::new(), Vec::new());
+    let mut text = Vec::new();
+    let mut outputs = Vec::new();
     loop {
         server.run(Clock { monotonic_ns: 0, wall_ns: 0 }, &mut outputs)?;
         let mut has_asked = false;

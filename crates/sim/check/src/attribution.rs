@@ -157,7 +157,8 @@ impl Attributor {
     /// Counts a violation, and returns whether the run has shown all that it rests on.
     fn admit(&mut self, violation: &Violation, scene: Scene<'_>) -> bool {
         self.received += 1;
-        let (invariant, blind_spots) = (violation.invariant, &scene.facts.blind_spots);
+        let invariant = violation.invariant;
+        let blind_spots = &scene.facts.blind_spots;
         let among = (!invariant.is_about_all_members()).then_some(violation.places.as_slice());
         if among.is_none() && scene.world.has_real_members() {
             return false;
@@ -169,7 +170,9 @@ impl Attributor {
             return false;
         }
         let Some(kind) = blind_spots.guessed_event(scene.now_ns) else { return true };
-        let (ms, event, text) = (scene.now_ns / 1_000_000, kind.name(), violation.text.trim_end_matches('.'));
+        let ms = scene.now_ns / 1_000_000;
+        let event = kind.name();
+        let text = violation.text.trim_end_matches('.');
         let doubt = format!(
             "a possible violation at {ms} ms depends on an event that rcsim could only infer ({event}): {text}"
         );
@@ -184,8 +187,9 @@ impl Attributor {
         let since_ns = found.as_ref().map_or(0, |(_, mark)| mark.cause.at_ns);
         let mut dropped = scene.facts.journal.dropped_since(since_ns);
         if let Some(kind) = dropped.find(|kind| may_be_evidence(*kind, violation.invariant.id)) {
-            let (ms, event, text) =
-                (scene.now_ns / 1_000_000, kind.name(), violation.text.trim_end_matches('.'));
+            let ms = scene.now_ns / 1_000_000;
+            let event = kind.name();
+            let text = violation.text.trim_end_matches('.');
             let doubt = format!(
                 "the run had too many {event} events to keep, so the cause of a violation at {ms} ms is uncertain: {text}"
             );
@@ -238,7 +242,8 @@ impl Attributor {
         }
         if self.reported.insert((invariant.id, known_as, places.clone(), crash.clone())) {
             let led_by = scene.facts.journal.leading_to(&places, at_ns);
-            let (id, kind) = (invariant.id.to_owned(), invariant.kind);
+            let id = invariant.id.to_owned();
+            let kind = invariant.kind;
             let finding = Finding { id, kind, at_ns, places, text, known_as, led_by };
             let effect = Some(effect);
             self.facts.push(FindingFacts { effect, slot, key, crash, ..FindingFacts::new(&finding, case) });

@@ -108,9 +108,12 @@ impl Checks {
 
     /// Handles the record at `index` among those of one step of the world. `world` is the state after that step.
     pub fn observe(&mut self, step: &[Record], index: usize, world: &dyn WorldView) {
-        let (record, turn) = (&step[index], Turn::at(step, index));
+        let record = &step[index];
+        let turn = Turn::at(step, index);
         self.pass_on(record, turn, world);
-        if let Some(place) = record.place.filter(|_| turn.later().next().is_none()) {
+        if let Some(place) = record.place
+            && turn.later().next().is_none()
+        {
             self.facts.end_turn(place, world);
         }
     }

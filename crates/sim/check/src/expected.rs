@@ -73,8 +73,8 @@ pub(crate) struct FailedStep {
 impl KnownCrash {
     /// The crash that has just happened at a place.
     pub(crate) fn at(place: Place, scene: Scene<'_>) -> Option<KnownCrash> {
-        let (exit, dead) =
-            (scene.last_of(place, &[EventKind::Exited])?.clone(), scene.facts.identity(place)?);
+        let exit = scene.last_of(place, &[EventKind::Exited])?.clone();
+        let dead = scene.facts.identity(place)?;
         let shard = scene.all_running().filter_map(|(other, view)| {
             let heads = [Some(dead), view.peer(dead)?.master];
             heads.contains(&master_of(view).or(Some(view.me()))).then_some(other)

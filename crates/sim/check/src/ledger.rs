@@ -222,8 +222,9 @@ impl WriteLedger {
                     let Operation { answered_by, invoked_ns, told_ns, replicas, .. } = *operation;
                     let trail =
                         Trail::new(answered_by, (invoked_ns, told_ns), replicas, &self.history, world);
-                    if let Some(by) =
-                        answered_by.filter(|_| outcome.is_ok() && ValueChange::of(kind, outcome).is_some())
+                    if let Some(by) = answered_by
+                        && outcome.is_ok()
+                        && ValueChange::of(kind, outcome).is_some()
                     {
                         self.history.hosts[by].disk.note_write(by, (invoked_ns, told_ns), world);
                         self.has_client_writes = true;
@@ -318,7 +319,8 @@ impl WriteLedger {
         }
         let history = &self.history;
         let serving = |place| {
-            let (look, since_ns) = (Sighting::of(place, history, world), history.serves_since(slot, place));
+            let look = Sighting::of(place, history, world);
+            let since_ns = history.serves_since(slot, place);
             Owner { look, since_ns, is_by_promotion: history.hosts[place].promoted_ns == Some(since_ns) }
         };
         let present = serving(owner);
@@ -461,7 +463,10 @@ struct Server<'a> {
 impl Server<'_> {
     fn all(world: &dyn WorldView) -> Vec<Server<'_>> {
         let server = |place: Place| {
-            let node = world.node(place).filter(|_| world.process(place) == Process::Running)?;
+            let node = world.node(place)?;
+            if world.process(place) != Process::Running {
+                return None;
+            }
             (!node.is_loading()).then(|| Server { place, node, me: node.me() })
         };
         places(world).filter_map(server).collect()
@@ -474,7 +479,8 @@ impl Server<'_> {
 fn owner(slot: Slot, history: &History, servers: &[Server<'_>]) -> Option<Place> {
     let claiming = servers.iter().filter(|server| server.node.owner(slot) == Some(server.me));
     let mut servers = claiming.map(|server| (server.place, server.node.config_epoch()));
-    let ((mut owner, mut epoch), mut is_tie) = (servers.next()?, false);
+    let (mut owner, mut epoch) = servers.next()?;
+    let mut is_tie = false;
     for (place, other) in servers {
         if other >= epoch {
             (owner, epoch, is_tie) = (place, other, other == epoch);

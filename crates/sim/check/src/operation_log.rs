@@ -107,7 +107,8 @@ impl OperationLog {
 
     /// The number of operations that ended before a time.
     pub fn count_before(&self, at_ns: u64) -> usize {
-        let (mut low, mut high) = (0, self.len());
+        let mut low = 0;
+        let mut high = self.len();
         while low < high {
             let middle = low.midpoint(high);
             (low, high) = if self.get(middle).ended_ns < at_ns { (middle + 1, high) } else { (low, middle) };
@@ -136,13 +137,16 @@ impl OperationLog {
         let unpacked_slots: Vec<usize> = self.unpacked.iter().map(|it| slot_of(&it.key)).collect();
         let mut counts = vec![0; all];
         self.visit_slots(&unpacked_slots, |_, slot| counts[slot] += 1);
-        let (most, mut first, mut len) = (BLOCK_LEN.max(self.len() / GROUP_SHARE), 0, 0);
+        let most = BLOCK_LEN.max(self.len() / GROUP_SHARE);
+        let mut first = 0;
+        let mut len = 0;
         for slot in 0..all {
             len += counts[slot];
             if counts.get(slot + 1).is_some_and(|next| len == 0 || len + next <= most) {
                 continue;
             }
-            let (slots, mut indexes) = (first..slot + 1, Vec::with_capacity(len));
+            let slots = first..slot + 1;
+            let mut indexes = Vec::with_capacity(len);
             self.visit_slots(&unpacked_slots, |index, slot| {
                 if slots.contains(&slot) {
                     indexes.push(index);

@@ -14,7 +14,8 @@ pub(crate) struct PackedRows<const N: usize> {
 
 impl<const N: usize> PackedRows<N> {
     pub(crate) fn of(rows: &[[u64; N]]) -> PackedRows<N> {
-        let (mut bases, mut widths) = ([u64::MAX; N], [0; N]);
+        let mut bases = [u64::MAX; N];
+        let mut widths = [0; N];
         for column in 0..N {
             let mut greatest = 0;
             for row in rows {
@@ -25,7 +26,8 @@ impl<const N: usize> PackedRows<N> {
         }
         let bits = rows.len() * widths.iter().map(|width| usize::from(*width)).sum::<usize>();
         // Each cell is read from two words, also the last one.
-        let (mut words, mut at) = (vec![0; bits / 64 + 2], 0);
+        let mut words = vec![0; bits / 64 + 2];
+        let mut at = 0;
         for column in (0..N).filter(|column| widths[*column] > 0) {
             for row in rows {
                 let cell = u128::from(row[column].saturating_sub(bases[column])) << (at % 64);
@@ -42,7 +44,8 @@ impl<const N: usize> PackedRows<N> {
     }
 
     pub(crate) fn row(&self, index: usize) -> [u64; N] {
-        let (mut row, mut start) = ([0; N], 0);
+        let mut row = [0; N];
+        let mut start = 0;
         for (column, width) in self.widths.iter().enumerate().filter(|(_, width)| **width > 0) {
             row[column] = self.cell(column, start, index);
             start += self.len * usize::from(*width);

@@ -193,10 +193,14 @@ impl Invariant for Recovery {
 
 impl Recovery {
     fn judge_load(&mut self, place: Place, cut: u64, scene: Scene<'_>, findings: &mut dyn Findings) {
-        let (node, is_log) = (scene.world.node(place), self.loading_log.contains(&place));
+        let node = scene.world.node(place);
+        let is_log = self.loading_log.contains(&place);
         let last = self.lives.remove(&place).filter(|life| life.has_promised(is_log, scene));
         self.lives.extend(node.map(|node| (place, Life::new(place, node, scene))));
-        let Some(mut life) = last.filter(|_| !self.writes.is_empty()) else { return };
+        let Some(mut life) = last else { return };
+        if self.writes.is_empty() {
+            return;
+        }
         let name = scene.place_name(place);
         let Some(node) = node.filter(|node| node.can_read_keys()) else {
             return findings
@@ -207,7 +211,8 @@ impl Recovery {
         let operations = self.writes.for_process(life.started_ns, &in_flight);
         life.add_stall(self.writes.for_process(life.started_ns, &[]));
         let comparison = writes::compare(&life, is_log, operations, node, scene);
-        let (mut rank, (file, file_case)) = (0, file_name(is_log));
+        let mut rank = 0;
+        let (file, file_case) = file_name(is_log);
         for write in &comparison.missing {
             let writes::ByOthers { changed_by, expired_by, .. } = write.by_others;
             rank += u64::from(changed_by.or(expired_by).is_none());

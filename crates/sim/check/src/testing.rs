@@ -535,9 +535,12 @@ pub(crate) fn slots_moved(
     cause: BindCause,
     abandoned: bool,
 ) -> Event {
-    let (count, first) = (slots.0.len(), slots.0.iter().next().map_or(0, Slot::number));
-    let (from_epoch, to_epoch) = (Epoch(from.1), Epoch(to.1));
-    let (from, to) = (Some(node(from.0)), (to.0 != NOBODY).then_some(node(to.0)));
+    let count = slots.0.len();
+    let first = slots.0.iter().next().map_or(0, Slot::number);
+    let from_epoch = Epoch(from.1);
+    let to_epoch = Epoch(to.1);
+    let from = Some(node(from.0));
+    let to = (to.0 != NOBODY).then_some(node(to.0));
     Event::SlotsMoved { from, to, slots, count: count.into(), first, from_epoch, to_epoch, abandoned, cause }
 }
 
@@ -567,13 +570,15 @@ pub(crate) fn operator_write(
     ttl_ms: Option<i64>,
     at_ns: u64,
 ) -> RecordedWrite {
-    let (key, after) = (key.as_bytes().into(), ttl_ms.map(|expires_ms| KeyState { digest: 0, expires_ms }));
+    let key = key.as_bytes().into();
+    let after = ttl_ms.map(|expires_ms| KeyState { digest: 0, expires_ms });
     let write = KeyWrite { database: 0, key, command, before: None, after, clock_ms: 0, earlier_replies: 0 };
     RecordedWrite { write, place: Place(0), at_ns, connection: None }
 }
 
 pub(crate) fn role_seen(subject: u32, master: Option<u32>) -> Event {
-    let (is_master, was_master) = (master.is_none(), master.is_some());
+    let is_master = master.is_none();
+    let was_master = master.is_some();
     Event::RoleSeen { node: node(subject), master: master.map(node), is_master, was_master }
 }
 

@@ -128,7 +128,8 @@ mod tests {
             (0, promoted(PromotionCause::Election, 2, 9)),
         ];
         let records = events.map(|(place, event)| Record { at_ns: 0, place: Some(Place(place)), event });
-        let (world, slot) = (FakeWorld::new(3, 0), Slot::new(0).expect("a slot"));
+        let world = FakeWorld::new(3, 0);
+        let slot = Slot::new(0).expect("a slot");
         let view = &world.places[0].node;
         for (index, is_done) in [(0, false), (5, true)] {
             let turn = Turn::at(&records, index);

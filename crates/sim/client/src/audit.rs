@@ -54,7 +54,8 @@ impl Audit {
             node.ask(shell, "CLIENT KILL TYPE normal").await;
         }
         let (tables, mut flaws) = self.settle(shell).await;
-        let (mut before, mut rewritten) = (None, None);
+        let mut before = None;
+        let mut rewritten = None;
         if let Some(tables) = tables {
             if self.rewrites_config && self.shutdown.is_some() {
                 rewritten = self.rewrite_configs(shell, &mut flaws).await;

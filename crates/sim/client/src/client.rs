@@ -236,7 +236,8 @@ impl Client {
         if attempt.replies < attempt.plan.reply_count() {
             return;
         }
-        let (refusal, outcome) = (attempt.refusal.take(), attempt.outcome.take());
+        let refusal = attempt.refusal.take();
+        let outcome = attempt.outcome.take();
         match (refusal, outcome) {
             (Some(refusal), _) => self.refused(number, refusal, turn),
             (None, Some(outcome)) => self.finish(number, outcome, turn),
@@ -333,7 +334,8 @@ impl Client {
         if let (None, Some(outcome)) = (&attempt.refusal, attempt.outcome.take()) {
             return self.finish(number, outcome, turn);
         }
-        let (is_write, policy) = (attempt.plan.kind.is_write(), &self.setup.policy);
+        let is_write = attempt.plan.kind.is_write();
+        let policy = &self.setup.policy;
         attempt.may_have_effect |= sent && attempt.refusal.is_none() && is_write;
         // A client whose BLPOP had no answer sends the next one instead of the same one again.
         let is_resent = match is_write {

@@ -55,7 +55,8 @@ impl ClientKeys {
 
     /// The key with this number.
     pub(crate) fn key(&mut self, number: u32) -> &mut ClientKey {
-        let (prefix, group) = (&self.prefix, self.group);
+        let prefix = &self.prefix;
+        let group = self.group;
         let make = || ClientKey::named(name(prefix, number, group));
         match self.dense.get_mut(number as usize) {
             Some(key) => key.get_or_insert_with(make),
@@ -65,7 +66,8 @@ impl ClientKeys {
 
     /// Replaces a key by a new one in the same slot: `a:5` by `{a:5}:1`, and that by `{a:5}:2`.
     pub(crate) fn replace(&mut self, number: u32) {
-        let (first, last) = (name(&self.prefix, number, self.group), self.key(number).last + 1);
+        let first = name(&self.prefix, number, self.group);
+        let last = self.key(number).last + 1;
         let name = if self.group > 1 { format!("{first}:{last}") } else { format!("{{{first}}}:{last}") };
         *self.key(number) = ClientKey { last, ..ClientKey::named(name.into()) };
     }

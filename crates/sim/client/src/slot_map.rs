@@ -128,7 +128,8 @@ impl SlotMap {
         let replicas: Vec<u16> = replicas.into_iter().map(|replica| self.index(replica)).collect();
         let Some(owner) = owner else { return };
         for range in slots {
-            let (first, last) = (range.start().number(), range.end().number());
+            let first = range.start().number();
+            let last = range.end().number();
             self.give(first, last.max(first), owner);
         }
         self.replicas.resize(self.nodes.len(), Vec::new());

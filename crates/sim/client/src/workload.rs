@@ -160,7 +160,9 @@ impl Workload {
         let free = if is_read { None } else { self.free_key(drawn) };
         let Some(number) = free else { return self.get(drawn) };
         let key = self.take(number);
-        let (name, slot, value) = (Arc::clone(&key.name), key.slot, key.last);
+        let name = Arc::clone(&key.name);
+        let slot = key.slot;
+        let value = key.last;
         let mut text = itoa::Buffer::new();
         let value_text = text.format(value).as_bytes();
         let for_ms = self.load.for_ms;

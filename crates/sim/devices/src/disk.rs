@@ -54,7 +54,8 @@ pub struct DiskSettings {
 impl Default for DiskSettings {
     /// An fsync takes 0.5 to 2 ms; writes take no time.
     fn default() -> Self {
-        let (low, high) = (Span::from_micros(500), Span::from_millis(2));
+        let low = Span::from_micros(500);
+        let high = Span::from_millis(2);
         Self { fsync: DurationSampler::Uniform { low, high }, write: DurationSampler::constant(Span::ZERO) }
     }
 }
@@ -446,7 +447,8 @@ impl Disk {
         let mut loss = PowerLoss { lost_names: total - kept, ..PowerLoss::default() };
         let position = self.oracle.draw(Draw::Pages as u64, now.0);
         for (number, file) in &mut self.files {
-            let (oracle, lane) = (self.oracle, position ^ u64::from(*number));
+            let oracle = self.oracle;
+            let lane = position ^ u64::from(*number);
             let (lost, torn) = file.lose_power(now, writes_back, |page| oracle.draw(lane, page));
             loss.lost_bytes += lost;
             loss.torn_pages += torn;

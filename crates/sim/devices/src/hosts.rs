@@ -56,7 +56,8 @@ impl HostSet {
     /// The hosts, in ascending order.
     pub fn iter(&self) -> impl Iterator<Item = HostIx> {
         let bits = |(index, word): (usize, &u64)| {
-            let (base, word) = (index as u32 * 64, *word);
+            let base = index as u32 * 64;
+            let word = *word;
             (0..64).filter(move |bit| word >> bit & 1 == 1).map(move |bit| HostIx(base + bit))
         };
         self.words.iter().enumerate().flat_map(bits)

@@ -217,7 +217,8 @@ impl<P: Clone> Network<P> {
         if !connection.is_open(from) {
             return Sent::NotOpen;
         }
-        let (source, target) = (connection.host(from), connection.host(from.other()));
+        let source = connection.host(from);
+        let target = connection.host(from.other());
         let packet = StreamPacket::Data(payload);
         // Nearly every message meets nothing but latency.
         if !connection.backlogged(from)
@@ -286,7 +287,8 @@ impl<P: Clone> Network<P> {
     pub fn send_buffer(&self, now: Nanos, conn: ConnId, from: End) -> u64 {
         let Some(connection) = self.connections.get(conn).filter(|it| it.backlogged(from)) else { return 0 };
         let Some(backlog) = self.backlogs.get(&(conn.place(), from)) else { return 0 };
-        let (source, target) = (connection.host(from), connection.host(from.other()));
+        let source = connection.host(from);
+        let target = connection.host(from.other());
         let path = self.rules.now(source, target, MessageClass::NONE);
         let rate = path.bandwidth.0.unwrap_or(0);
         let waiting = u128::from((backlog.busy_until - now).0) * u128::from(rate) / 1_000_000_000;

@@ -111,7 +111,8 @@ impl QuaternaryHeap {
         self.0[at] = entry;
     }
     fn sift_down(&mut self, entry: (u128, u32)) {
-        let (heap, mut at) = (self.0.as_mut_slice(), 0);
+        let heap = self.0.as_mut_slice();
+        let mut at = 0;
         while at * 4 + 1 < heap.len() {
             let mut least = at * 4 + 1;
             for child in least + 1..(at * 4 + 5).min(heap.len()) {
@@ -263,7 +264,8 @@ fn ticks<Q: Queue>(bencher: divan::Bencher<'_, '_>, nodes: u64) {
 /// The checksum of 20,000 events of both models.
 fn checksum<Q: Queue>() -> u64 {
     let mut draws = draws();
-    let (mut hold, mut ticks): (Q, Q) = (filled(500, &mut draws), ticking(50, &mut draws));
+    let mut hold: Q = filled(500, &mut draws);
+    let mut ticks: Q = ticking(50, &mut draws);
     (0..20_000).fold(0, |sum: u64, _| {
         let bits = draws.next_u64();
         sum.rotate_left(1) ^ hold_once(&mut hold, bits) ^ tick_once(&mut ticks, bits)

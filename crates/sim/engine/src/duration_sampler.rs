@@ -173,7 +173,8 @@ impl Quantiles {
         // Q32: the quantile in millionths, with 32 bits of fraction.
         let quantile = (bits >> 32) * u64::from(WHOLE);
         let upper = self.0.partition_point(|(at, _)| u64::from(*at) << 32 <= quantile);
-        let ((left, short), (right, long)) = (self.0[upper - 1], self.0[upper]);
+        let (left, short) = self.0[upper - 1];
+        let (right, long) = self.0[upper];
         let offset = quantile - (u64::from(left) << 32);
         let rise = u128::from(long.0 - short.0) * u128::from(offset);
         Span(short.0 + (rise / (u128::from(right - left) << 32)) as u64)

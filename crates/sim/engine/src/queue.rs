@@ -111,7 +111,8 @@ impl<E> EventQueue<E> {
     /// If 2^32 - 1 events are pending.
     #[inline(always)]
     pub fn push(&mut self, at: Nanos, event: E) -> u64 {
-        let (sequence, place) = (self.pushed, self.enqueue(at));
+        let sequence = self.pushed;
+        let place = self.enqueue(at);
         // The slot is free: there is nothing to drop.
         std::mem::forget(self.events[place].replace(event));
         sequence
@@ -176,7 +177,8 @@ impl<E> EventQueue<E> {
         if self.free == NONE {
             self.grow();
         }
-        let (key, bucket) = (FrontKey { at, place: self.free }, bucket_of(at));
+        let key = FrontKey { at, place: self.free };
+        let bucket = bucket_of(at);
         let entry = &mut self.slab[key.place as usize];
         (entry.at, entry.sequence, self.free) = (at, self.pushed, entry.next);
         self.pushed += 1;
@@ -301,7 +303,8 @@ impl<E> EventQueue<E> {
         while (is_few || self.front.len() <= self.popped + self.lookahead)
             && let Some(bucket) = self.wheel.first_from(self.open)
         {
-            let (first, mut place) = (self.front.len(), self.wheel.take(bucket));
+            let first = self.front.len();
+            let mut place = self.wheel.take(bucket);
             while place != NONE {
                 let SlabEntry { at, next, .. } = self.slab[place as usize];
                 self.front.push(FrontKey { at, place });
@@ -364,7 +367,8 @@ impl Wheel {
     #[inline]
     fn first_from(&self, open: u64) -> Option<u64> {
         let start = (open % BUCKETS) as usize;
-        let (word, bit) = (start / 64, start % 64);
+        let word = start / 64;
+        let bit = start % 64;
         let here = self.words[word] >> bit;
         if here != 0 {
             return Some(open + u64::from(here.trailing_zeros()));
@@ -441,7 +445,8 @@ mod tests {
     #[test]
     fn a_crowded_front_keeps_the_order_with_any_lookahead() {
         for lookahead in [0, 3] {
-            let (mut queue, mut model) = (EventQueue::new(), std::collections::BTreeSet::new());
+            let mut queue = EventQueue::new();
+            let mut model = std::collections::BTreeSet::new();
             let mut stream = crate::Streams::new(1).stream("queue", &[]);
             queue.set_lookahead(lookahead);
             let mut now = Nanos::ZERO;

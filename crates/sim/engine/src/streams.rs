@@ -349,7 +349,8 @@ mod tests {
     /// deviations.
     #[test]
     fn small_draws_are_even() {
-        let (mut stream, mut faces) = (Streams::new(3).stream("dice", &[]), [0u32; 6]);
+        let mut stream = Streams::new(3).stream("dice", &[]);
+        let mut faces = [0u32; 6];
         (0..60_000).for_each(|_| faces[stream.below(6) as usize] += 1);
         assert!(faces.iter().all(|count| (9_545..=10_455).contains(count)), "{faces:?}");
         let hits = (0..60_000).filter(|_| stream.chance(1, 3)).count();

@@ -72,7 +72,8 @@ impl Sub for Nanos {
 /// `T+20.004s`: seconds with milliseconds, rounded down; `{:#}` shows all nine digits, `{:>12}` pads.
 impl fmt::Display for Nanos {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (seconds, nanos) = (self.0 / PER_SECOND, self.0 % PER_SECOND);
+        let seconds = self.0 / PER_SECOND;
+        let nanos = self.0 % PER_SECOND;
         if f.alternate() {
             f.pad(&format!("T+{seconds}.{nanos:09}s"))
         } else {

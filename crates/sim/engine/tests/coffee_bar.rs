@@ -140,7 +140,8 @@ fn a_run_in_steps_is_the_same_run() {
 fn a_fork_continues_like_its_original_until_it_is_changed() {
     let mut engine = Bar::open(7, 2);
     engine.run_until(Nanos::from_secs(1800));
-    let (mut fork, mut other) = (engine.clone(), engine.clone());
+    let mut fork = engine.clone();
+    let mut other = engine.clone();
     other.parts().1.after(Span(1), BarEvent::Arrives { guest: 1000 });
     for branch in [&mut engine, &mut fork, &mut other] {
         branch.run(RunLimits::UNLIMITED);
@@ -152,7 +153,8 @@ fn a_fork_continues_like_its_original_until_it_is_changed() {
 
 #[test]
 fn after_a_restart_of_time_the_same_events_follow_earlier() {
-    let (mut original, shift) = (Bar::open(7, 2), Span::from_secs(600));
+    let mut original = Bar::open(7, 2);
+    let shift = Span::from_secs(600);
     original.run_until(Nanos::ZERO + shift);
     original.parts().0.served.clear();
     let mut restarted = original.clone();

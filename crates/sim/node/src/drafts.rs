@@ -87,7 +87,8 @@ impl Mentions {
     /// Returns [`Mentions::add`] as a closure for a hot loop, for node indices below `nodes`.
     #[inline(always)]
     pub(crate) fn adder(&mut self, nodes: usize) -> impl FnMut(NodeIx) -> bool {
-        let (last, number) = (&mut self.last[..nodes], self.number);
+        let last = &mut self.last[..nodes];
+        let number = self.number;
         move |node| std::mem::replace(&mut last[node.index()], number) != number
     }
 }

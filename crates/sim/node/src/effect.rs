@@ -328,7 +328,8 @@ mod tests {
 
     #[test]
     fn what_was_written_for_one_master_does_not_go_to_the_next() {
-        let (mut effects, address) = (Effects::new(), SocketAddr::from(([10, 0, 0, 1], 6379)));
+        let mut effects = Effects::new();
+        let address = SocketAddr::from(([10, 0, 0, 1], 6379));
         effects.post(Effect::SendMaster(Command::new(["PING"])));
         effects.connect_master(address);
         effects.flush();
@@ -337,10 +338,8 @@ mod tests {
 
     #[test]
     fn lk_7_what_a_cut_turn_kept_for_a_link_is_lost_with_it_too() {
-        let (closed, open) = (
-            LinkId { slot: 1, generation: NonZeroU32::MIN },
-            LinkId { slot: 2, generation: NonZeroU32::MIN },
-        );
+        let closed = LinkId { slot: 1, generation: NonZeroU32::MIN };
+        let open = LinkId { slot: 2, generation: NonZeroU32::MIN };
         let mut effects = Effects::new();
         effects.post(Effect::Send(closed, message()));
         effects.post(Effect::Send(open, message()));

@@ -152,7 +152,10 @@ impl Impact {
     /// All lost keys, whoever wrote them; `None` if they cannot be counted.
     pub fn lost_keys(&self) -> Option<KeyCount> {
         let data = self.lost_data();
-        let of_clients = self.lost_client_keys.filter(|_| self.why_losses_are_unknown.is_none())?;
+        let of_clients = self.lost_client_keys?;
+        if self.why_losses_are_unknown.is_some() {
+            return None;
+        }
         Some(KeyCount { keys: data.keys + of_clients, ..data })
     }
 

@@ -83,7 +83,9 @@ impl MissingWrite {
         (cause, remedies): (LossCause, Vec<&'static str>),
     ) -> MissingWrite {
         let KeyWrite { database, ref key, command, earlier_replies, .. } = recorded.write;
-        let (executed_by, executed_ns, key) = (recorded.place, recorded.at_ns, Arc::clone(key));
+        let executed_by = recorded.place;
+        let executed_ns = recorded.at_ns;
+        let key = Arc::clone(key);
         MissingWrite {
             database,
             key,

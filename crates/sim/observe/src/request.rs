@@ -150,7 +150,11 @@ impl RequestLog {
     /// For a request that has run, the equal one that it may repeat and that has run too. With it comes whether each
     /// attempt since was [direct](Resend::Direct).
     pub fn earlier_execution(&self, request: &LoggedRequest) -> Option<(&LoggedRequest, bool)> {
-        let (mut link, mut is_direct) = (request.resend().filter(|_| request.has_run())?, true);
+        let mut link = request.resend()?;
+        if !request.has_run() {
+            return None;
+        }
+        let mut is_direct = true;
         loop {
             let earlier = self.get(link.0)?;
             is_direct &= link.1 == Resend::Direct;

@@ -70,7 +70,8 @@ impl fmt::Display for NodeHost {
         match self {
             // Quicker than the standard library: each line of each nodes.conf has one.
             NodeHost::Ip(IpAddr::V4(ip)) if f.width().is_none() => {
-                let (mut digits, separators) = (itoa::Buffer::new(), ["", ".", ".", "."]);
+                let mut digits = itoa::Buffer::new();
+                let separators = ["", ".", ".", "."];
                 let mut octets = separators.into_iter().zip(ip.octets());
                 octets.try_for_each(|(dot, octet)| {
                     f.write_str(dot).and_then(|()| f.write_str(digits.format(octet)))

@@ -43,7 +43,8 @@ impl Command {
         let size = words.iter().fold(first, |size, word| size + word.len());
         assert!(u32::try_from(size).is_ok(), "a command is shorter than 4 GiB");
         let fill = |buffer: &mut [u8]| {
-            let (mut begin, mut resp_len) = (first, 3 + decimal_len(words.len()));
+            let mut begin = first;
+            let mut resp_len = 3 + decimal_len(words.len());
             for (index, word) in words.iter().enumerate() {
                 buffer[TABLE + index * ENTRY..][..ENTRY].copy_from_slice(&(begin as u32).to_le_bytes());
                 buffer[begin..][..word.len()].copy_from_slice(word);
@@ -244,7 +245,8 @@ mod tests {
     #[test]
     fn a_long_last_word_makes_the_same_command() {
         for length in 0..3 * SHORT {
-            let (last, mut draft) = ("x".repeat(length), CommandBuilder::default());
+            let last = "x".repeat(length);
+            let mut draft = CommandBuilder::default();
             ["SET", "key"].iter().for_each(|word| draft.push_word(word.as_bytes()));
             assert_eq!(draft.finish_with(last.as_bytes()), Command::new(["SET", "key", &last]), "{length}");
         }

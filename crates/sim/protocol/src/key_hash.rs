@@ -73,7 +73,8 @@ mod tests {
     #[test]
     fn a_key_has_the_same_hash_as_text_and_as_bytes() {
         let hash = KeyHash::default();
-        let (text, bytes): (&str, &[u8]) = ("c1:17", b"c1:17");
+        let text: &str = "c1:17";
+        let bytes: &[u8] = b"c1:17";
         assert_eq!(hash.hash_one(text), hash.hash_one(bytes));
         assert_ne!(hash.hash_one(text), hash.hash_one("c1:71"));
         assert_ne!(digest(b"a"), digest(b"a\0"), "the length counts");

@@ -180,7 +180,8 @@ impl SavedNode {
             return self.read_open_slot(word, open);
         }
         let (first, last) = word.split_once('-').unwrap_or((word, word));
-        let (first, last) = (read_slot(first, word)?, read_slot(last, word)?);
+        let first = read_slot(first, word)?;
+        let last = read_slot(last, word)?;
         self.slots.insert_range(first, last);
         Ok(())
     }

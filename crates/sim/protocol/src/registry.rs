@@ -184,7 +184,8 @@ impl Registry {
     /// Whether `known` has the IP and the two ports of `told`. If that has no IP, `socket` stands in for it (HS-9).
     #[inline]
     pub fn is_same_place(&self, known: AddressIx, told: AddressIx, socket: Option<IpAddr>) -> bool {
-        let (known, told) = (&self.addresses[known.0 as usize], &self.addresses[told.0 as usize]);
+        let known = &self.addresses[known.0 as usize];
+        let told = &self.addresses[told.0 as usize];
         let has_ip = match (&known.ip, &told.ip) {
             (Some(NodeHost::Ip(ip)), None) => Some(*ip) == socket,
             (known, told) => told.is_some() && known == told,

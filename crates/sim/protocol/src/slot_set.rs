@@ -32,7 +32,8 @@ impl Bits {
     /// Adds the slots of a mask to one word.
     #[inline]
     fn add(&mut self, index: usize, mask: u64) {
-        let (added, at) = (mask & !self.words[index], index as u16);
+        let added = mask & !self.words[index];
+        let at = index as u16;
         if added != 0 {
             let others = if self.count == 0 { at..at } else { self.used.clone() };
             self.used = others.start.min(at)..others.end.max(at + 1);
@@ -97,7 +98,8 @@ impl SlotSet {
             return;
         }
         let bits = Arc::make_mut(&mut self.0);
-        let (begin, end) = (first.index() / 64, last.index() / 64);
+        let begin = first.index() / 64;
+        let end = last.index() / 64;
         for index in begin..=end {
             let from = if index == begin { u64::MAX << (first.index() % 64) } else { u64::MAX };
             let to = if index == end { u64::MAX >> (63 - last.index() % 64) } else { u64::MAX };
@@ -179,7 +181,8 @@ impl SlotSet {
     }
 
     fn used_by_both(&self, other: &SlotSet) -> Range<usize> {
-        let (mine, theirs) = (self.used(), other.used());
+        let mine = self.used();
+        let theirs = other.used();
         mine.start.max(theirs.start)..mine.end.min(theirs.end)
     }
 
@@ -211,7 +214,9 @@ impl SlotSet {
         if self.is_empty() {
             return Vec::new();
         }
-        let (mut runs, mut begun, mut last_bit) = (Vec::new(), None, 0);
+        let mut runs = Vec::new();
+        let mut begun = None;
+        let mut last_bit = 0;
         let mut index = self.used().start;
         while let Some((next, word)) = self.next_word_but(0u64.wrapping_sub(last_bit), index) {
             index = next + 1;

@@ -168,7 +168,9 @@ impl FromStr for Span {
 
 /// The sum of all numbers with their units, each of which must be smaller than the one before it.
 fn nanos_of(text: &str) -> Option<u64> {
-    let (mut rest, mut sum, mut last_unit) = (text.trim(), 0_u64, u64::MAX);
+    let mut rest = text.trim();
+    let mut sum = 0_u64;
+    let mut last_unit = u64::MAX;
     loop {
         let (number, after) = split_number(rest);
         let (word, after) = after.split_at(after.find(|it: char| !it.is_alphabetic()).unwrap_or(after.len()));

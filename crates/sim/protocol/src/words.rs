@@ -4,7 +4,8 @@ use crate::arguments::Splitter;
 
 /// Splits a line into words at blanks, with quotes and escapes. Returns `None` if the quotes do not match (NC-7).
 pub fn split(line: &[u8]) -> Option<Vec<String>> {
-    let (mut words, mut splitter) = (Vec::new(), Splitter::new(line));
+    let mut words = Vec::new();
+    let mut splitter = Splitter::new(line);
     while let Some((word, _)) = splitter.next_text().ok()? {
         words.push(word);
     }

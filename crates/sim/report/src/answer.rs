@@ -153,7 +153,8 @@ pub fn percent(part: u64, all: u64) -> String {
 fn requests(run: &Summary) -> AnswerRow {
     let row = |style, line: String| AnswerRow::new("requests", style, line);
     let impact = Impact::of(run);
-    let (requests, due) = (impact.requests, with_commas(impact.requests.due()));
+    let requests = impact.requests;
+    let due = with_commas(impact.requests.due());
     let row = match requests.not_served() {
         _ if run.names.clients.is_empty() => {
             row(Style::Doubt, "not measured, because the scenario has no clients".to_owned())
@@ -178,8 +179,8 @@ fn requests(run: &Summary) -> AnswerRow {
         }
     };
     let slow = impact.slowest_ns().filter(|_| impact.slow_requests > 0).map(|slowest_ns| {
-        let (count, limit) =
-            (counted_with_commas(impact.slow_requests, "served request"), length(SLOW_REQUEST_NS));
+        let count = counted_with_commas(impact.slow_requests, "served request");
+        let limit = length(SLOW_REQUEST_NS);
         format!("{count} took over {limit}, up to {}", rounded(slowest_ns))
     });
     row.with(slow).with(request_caveats(run))
@@ -202,7 +203,8 @@ fn worst_client(run: &Summary) -> Option<String> {
     let busy = (0..).zip(all).filter(|(_, it)| it.due() > 0 && all.len() > 1);
     let (client, worst) =
         busy.min_by_key(|(_, it)| u128::from(it.served) * 1_000_000 / u128::from(it.due()))?;
-    let (share, missed) = (percent(worst.served, worst.due()), with_commas(worst.not_served()));
+    let share = percent(worst.served, worst.due());
+    let missed = with_commas(worst.not_served());
     Some(format!("worst client: {}, {share} served; {missed} not served", run.names.client(client)))
 }
 

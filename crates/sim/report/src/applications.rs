@@ -190,7 +190,8 @@ fn programs<'a>(run: &'a Summary, application: &'a Application) -> impl Iterator
 pub fn output(run: &Summary, application: &Application, is_whole: bool) -> Vec<(u64, String)> {
     let mut all = application.notes.clone();
     for program in programs(run, application) {
-        let (mut lines, mut is_line_open) = (Vec::<(u64, String)>::new(), false);
+        let mut lines = Vec::<(u64, String)>::new();
+        let mut is_line_open = false;
         for said in &program.output {
             for piece in said.text.split_inclusive('\n') {
                 let text = piece.trim_end_matches(['\r', '\n']);

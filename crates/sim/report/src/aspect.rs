@@ -251,7 +251,8 @@ mod tests {
 
     /// n3 is dead. n1 has learned that it failed and that n2 has its slots; n2 has not.
     fn told(side: Aspect) -> Vec<String> {
-        let (up, all) = (NodeFlags::MASTER, range(0, 8191));
+        let up = NodeFlags::MASTER;
+        let all = range(0, 8191);
         let one =
             node(0, [(up, all.clone()), (up, range(8192, 16383)), (up | NodeFlags::FAIL, SlotSet::empty())]);
         let other =

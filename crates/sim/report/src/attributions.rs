@@ -103,7 +103,8 @@ mod tests {
     #[test]
     fn exemptions_are_listed_only_with_details() {
         let report = |level| human(&example::summary(), &RunInfo::default(), level, &Plain);
-        let (short, long) = (report(Some(Interest::Story)), report(Some(Interest::Detail)));
+        let short = report(Some(Interest::Story));
+        let long = report(Some(Interest::Detail));
         assert!(!short.contains("exempt") && long.contains("\nexempt: 3 cases in which"), "{short}");
         let listed = "  silent-owner: no replica took over in time (L4) 3 times, first at T+40.000s, on n1\n    cause: at";
         assert!(long.contains(listed) && !short.contains(listed), "{long}");

@@ -21,7 +21,8 @@ pub fn identity(binary: &UsedBinary) -> String {
 /// One line for each binary and each note.
 pub fn lines(report: &BinaryReport, names: &Names) -> Vec<String> {
     let binary = |binary: &UsedBinary| {
-        let (nodes, version) = (named(&binary.places, names), binary.judged_as.name());
+        let nodes = named(&binary.places, names);
+        let version = binary.judged_as.name();
         format!("{nodes}: {}, {}, checked by the rules of {version}", identity(binary), binary.path)
     };
     let mut lines: Vec<String> = report.binaries.iter().map(binary).collect();

@@ -78,9 +78,11 @@ impl BlockGroup {
 
     /// `n1 was blocked for 20s in MIGRATE, waiting for n2`.
     pub(crate) fn in_words(&self, run: &Summary) -> String {
-        let (count, longest) = (self.places.len(), rounded(self.longest_ns));
+        let count = self.places.len();
+        let longest = rounded(self.longest_ns);
         let who = if count > 3 { format!("{count} nodes") } else { named(&self.places, &run.names) };
-        let (was, by) = (agreeing(count, "was", "were"), activity(run, self.cause));
+        let was = agreeing(count, "was", "were");
+        let by = activity(run, self.cause);
         match self.calls {
             1 => format!("{who} {was} blocked for {longest} {by}"),
             calls if calls == count as u64 => format!("{who} {was} blocked for up to {longest} {by}"),

@@ -70,7 +70,8 @@ impl Candidacy {
 
     /// Why this candidate won against a rival, in sentences. `master` is the name of their master.
     pub fn why_ahead_of(&self, rival: &Candidacy, master: &str, names: &Names) -> String {
-        let (name, other) = (names.place(self.place), names.place(rival.place));
+        let name = names.place(self.place);
+        let other = names.place(rival.place);
         if rival.due_ns < self.due_ns {
             let since_ns = self.scheduled_ns.min(rival.scheduled_ns);
             let [wait, other_wait] = [self, rival].map(|it| (it.due_ns - since_ns) / MS);
@@ -89,8 +90,10 @@ impl Candidacy {
 
     /// The reason why this candidate was due before its rival.
     fn head_start(&self, rival: &Candidacy, master: &str, names: &Names) -> String {
-        let (name, other) = (names.place(self.place), names.place(rival.place));
-        let (offset, other_offset) = (self.offset, rival.offset);
+        let name = names.place(self.place);
+        let other = names.place(rival.place);
+        let offset = self.offset;
+        let other_offset = rival.offset;
         let same_data = format!("{name} and {other} had the same data (offset {offset})");
         let delay = |it: &Candidacy| it.due_ns - it.scheduled_ns;
         if self.rank < rival.rank && offset > other_offset {
@@ -102,7 +105,8 @@ impl Candidacy {
             && rival.ids_break_ties
             && self.id < rival.id
         {
-            let (id, other_id) = (self.id.short(), rival.id.short());
+            let id = self.id.short();
+            let other_id = rival.id.short();
             format!("{same_data}. In such a tie the smaller node id goes first: {id} before {other_id}")
         } else if self.rank < rival.rank {
             format!(

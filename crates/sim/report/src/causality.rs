@@ -63,7 +63,8 @@ impl Causality {
             }
             _ => true,
         };
-        let (mut seen, mut pairs) = (BTreeSet::new(), BTreeSet::new());
+        let mut seen = BTreeSet::new();
+        let mut pairs = BTreeSet::new();
         let mut open: Vec<usize> = effects.iter().copied().filter(matters).collect();
         while let Some(effect) = open.pop() {
             if !seen.insert(effect) {
@@ -168,7 +169,8 @@ mod tests {
         let causality = Causality::behind((&run).into(), &[won.expect("the example has an election")]);
         let told: Vec<String> = (0..causality.len())
             .map(|step| {
-                let (record, causes) = (causality.record((&run).into(), step), causality.causes(step));
+                let record = causality.record((&run).into(), step);
+                let causes = causality.causes(step);
                 let place = record.place.map_or("world".to_owned(), |place| place.to_string());
                 format!("{step} {place} {} {causes:?}", record.event.name())
             })

@@ -160,7 +160,8 @@ pub(crate) fn lines(summary: &Summary, digits: usize, most: usize) -> Vec<String
     let line = |group: &FailureGroup<'_>| {
         let who = shortened(&group.names(&summary.names));
         let nodes = group.node_names(&summary.names).map(|nodes| format!(" on {nodes}")).unwrap_or_default();
-        let (from, to) = (stamp(group.first_ns, digits), stamp(group.last_ns, digits));
+        let from = stamp(group.first_ns, digits);
+        let to = stamp(group.last_ns, digits);
         let times = if from == to { format!("at {from}") } else { format!("from {from} to {to}") };
         format!("{who} got \"{}\"{nodes} {times}: {}", group.why, group.counts())
     };

@@ -118,8 +118,8 @@ impl Difference<'_> {
             lines.extend(sides);
         }
         let has_same_events = self.common == one.records.len().max(other.records.len());
-        if let Some((letter, Finding { id, at_ns, text, .. })) =
-            self.first_differing_finding().filter(|_| has_same_events)
+        if let Some((letter, Finding { id, at_ns, text, .. })) = self.first_differing_finding()
+            && has_same_events
         {
             lines.push(paint.paint(Style::Heading, "their findings differ, first in this one"));
             lines.push(format!("  {letter}  {} {id}: {text}", stamp(*at_ns, 2)));
@@ -300,7 +300,8 @@ mod tests {
 
     #[test]
     fn two_runs_are_told_from_where_they_part() {
-        let (one, mut other) = (example::summary(), example::summary());
+        let one = example::summary();
+        let mut other = example::summary();
         other.records.remove(9);
         other.findings.clear();
         other.fingerprint = "ff".repeat(16);
@@ -322,7 +323,8 @@ mod tests {
         let one = example::summary();
         let mut other = Summary { fingerprint: "ff".repeat(16), ..example::summary() };
         let told = |other: &Summary| {
-            let (runs, common) = ([("a", other), ("b", &one)], common_events(&one, other));
+            let runs = [("a", other), ("b", &one)];
+            let common = common_events(&one, other);
             Difference { runs, common, divergences: &[vote()], states: [None, None] }.human(false, &Plain)
         };
         assert!(told(&other).contains("none of this\n\nresults"), "{}", told(&other));

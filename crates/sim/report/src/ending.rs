@@ -54,7 +54,9 @@ impl Remarks {
 
 /// The remarks; empty if nothing is wrong with the slots and the clients.
 pub fn remarks(run: &Summary) -> Remarks {
-    let (ending, programs, end_ns) = (&run.ending, &run.programs, run.sim_ns);
+    let ending = &run.ending;
+    let programs = &run.programs;
+    let end_ns = run.sim_ns;
     let stopped =
         programs.iter().filter_map(|program| Some((program.ended?.at_ns, program, program.obstacle()?)));
     if let Some((_, program, obstacle)) = stopped.min_by_key(|(at_ns, ..)| *at_ns) {
@@ -138,7 +140,8 @@ impl Teller<'_> {
             headline: Some(format!("{state} at the end")),
             ..Remarks::default()
         };
-        let (down_views, open) = (&self.run.ending.down_views, self.open_slot_set());
+        let down_views = &self.run.ending.down_views;
+        let open = self.open_slot_set();
         if !unserved.is_empty() {
             let state = if unserved.len() == SLOT_COUNT {
                 "the cluster is down"
@@ -214,10 +217,8 @@ impl Teller<'_> {
         for group in shards.chunk_by(|one, other| cause(one) == cause(other)) {
             let slots = slots_of(&mut group.iter().map(|shard| &shard.slots)).without(told);
             let masters = distinct(&mut group.iter().map(|shard| shard.last_cause().0));
-            let (since, does) = (
-                self.since(downtimes, &slots).unwrap_or_default(),
-                present_tense(cause(&group[0]), masters.len()),
-            );
+            let since = self.since(downtimes, &slots).unwrap_or_default();
+            let does = present_tense(cause(&group[0]), masters.len());
             lines.push(format!(
                 "{}: {effect}{since}; {}",
                 slots_in_words(&slots),
@@ -228,7 +229,8 @@ impl Teller<'_> {
     }
 
     fn reason(&self, why: NoService, owners: &[Place]) -> String {
-        let (nodes, is) = (self.nodes(owners), if owners.len() == 1 { "is" } else { "are" });
+        let nodes = self.nodes(owners);
+        let is = if owners.len() == 1 { "is" } else { "are" };
         match why {
             NoService::OwnerDown => format!("{nodes} {is} down, and no replica took over"),
             NoService::OwnerPaused => format!("{nodes} {is} paused (SIGSTOP)"),
@@ -275,14 +277,15 @@ impl Teller<'_> {
                 .into_iter()
                 .flatten()
                 .collect();
-        let (slots, is) = (slots_in_words(&self.open_slot_set()), agreeing(open.len(), "is", "are"));
+        let slots = slots_in_words(&self.open_slot_set());
+        let is = agreeing(open.len(), "is", "are");
         (!open.is_empty()).then(|| format!("{slots} {is} open: {}", marks.join("; ")))
     }
 
     /// The reason is only needed if the state of the slots does not give one.
     fn failing_clients(&self, needs_reason: bool) -> Option<String> {
-        let (clients, name) =
-            (&self.impact.failing_clients, |it: &FailingClient| self.run.names.client(it.client));
+        let clients = &self.impact.failing_clients;
+        let name = |it: &FailingClient| self.run.names.client(it.client);
         let why = &clients.first()?.why;
         let reason = match clients.iter().all(|client| client.why == *why) {
             _ if !needs_reason => String::new(),

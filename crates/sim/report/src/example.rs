@@ -38,7 +38,9 @@ pub(crate) fn faults() -> Vec<FaultLedger> {
         |id: &str, kind: &str, targets: &[&str], started_ns: &[u64], effect: &[(&'static str, u64)]| {
             let targets = targets.iter().map(ToString::to_string).collect();
             let effect = BTreeMap::from_iter(effect.iter().copied());
-            let (id, kind, started_ns) = (id.to_owned(), kind.to_owned(), started_ns.to_vec());
+            let id = id.to_owned();
+            let kind = kind.to_owned();
+            let started_ns = started_ns.to_vec();
             FaultLedger { id, kind, targets, says: None, started_ns, must_fire: true, effect }
         };
     vec![
@@ -84,7 +86,8 @@ pub(crate) fn with_impact(mut run: Summary, impact: Impact) -> Summary {
 
 /// What the crash of [`summary`] cost.
 fn impact() -> Impact {
-    let (from_ns, until_ns) = (20_000_000_000, 26_044_000_000);
+    let from_ns = 20_000_000_000;
+    let until_ns = 26_044_000_000;
     let shard = ShardDowntime {
         slots: SlotSet::range(Slot::FIRST, Slot::new(5460).expect("a slot")),
         master: Some(Place(0)),
@@ -151,7 +154,9 @@ pub(crate) fn with_unjudged(list: &str) -> Summary {
 /// A failover from n1 to n4; places are numbered from 0.
 pub(crate) fn records() -> Vec<Record> {
     let subject = NodeIx(0);
-    let (master, candidate, epoch) = (subject, NodeIx(3), Epoch(7));
+    let master = subject;
+    let candidate = NodeIx(3);
+    let epoch = Epoch(7);
     let vote =
         Event::VoteGranted { candidate, master, epoch, forced: false, master_failed: true, answered: true };
     let moved = Event::SlotsMoved {
@@ -202,7 +207,8 @@ fn operation(at_ms: u64, told: i64, place: u32) -> Operation {
 
 /// A counter that lost updates in a failover.
 fn consistency() -> Consistency {
-    let (before, after) = (operation(19_990, 17, 0), operation(26_100, 17, 3));
+    let before = operation(19_990, 17, 0);
+    let after = operation(26_100, 17, 3);
     let lost = Example { shown_by: after.clone(), against: Some(before.clone()) };
     Consistency {
         linearizable: 7,
@@ -348,7 +354,8 @@ fn client_failures() -> Vec<ClientFailure> {
 /// The second shard died with its replicas 10 s before the end.
 fn ending() -> Ending {
     let slots = SlotSet::range(Slot::new(5461).expect("a slot"), Slot::new(10922).expect("a slot"));
-    let (why, since_ns) = (NoService::OwnerDown, Some(50_000_000_000));
+    let why = NoService::OwnerDown;
+    let since_ns = Some(50_000_000_000);
     Ending {
         has_served: true,
         outages: vec![Outage { slots: slots.clone(), why, owners: vec![Place(1)], since_ns }],
@@ -402,8 +409,15 @@ fn failover() -> Failover {
 
 /// One event of each kind, in the order of their declaration.
 pub(crate) fn every_event() -> Vec<Event> {
-    let (node, epoch, offset) = (NodeIx(1), Epoch(7), Offset(12));
-    let (subject, peer, sender, candidate, master, from) = (node, node, node, node, node, NodeIx(2));
+    let node = NodeIx(1);
+    let epoch = Epoch(7);
+    let offset = Offset(12);
+    let subject = node;
+    let peer = node;
+    let sender = node;
+    let candidate = node;
+    let master = node;
+    let from = NodeIx(2);
     let slot = Slot::new(77).expect("a slot");
     vec![
         Event::NodeAdded { node, how: Arrival::Meet },

@@ -168,7 +168,9 @@ impl<'a> Explanation<'a> {
         let incidents = Some(Incident::all(run))
             .filter(|all| all.first().is_some_and(|it| it.outweighs(run, finding)))?;
         let mut answer = Explanation::of_first_incident(run, reruns, &incidents)?;
-        let (id, what, at) = (&finding.id, finding_in_words(run.summary, finding), run.time(finding.at_ns));
+        let id = &finding.id;
+        let what = finding_in_words(run.summary, finding);
+        let at = run.time(finding.at_ns);
         answer.remarks.push(format!("also: {what}, at {at}; `--finding {id}` explains this known weakness"));
         Some(answer)
     }
@@ -180,7 +182,8 @@ impl<'a> Explanation<'a> {
         finding: &Finding,
         weakness: Option<&str>,
     ) -> Explanation<'a> {
-        let (shown, mut others) = (evidence::of(run, finding), Incident::all(run));
+        let shown = evidence::of(run, finding);
+        let mut others = Incident::all(run);
         let behind =
             others.iter().position(|it| it.is_behind(run, finding)).map(|index| others.remove(index));
         let answer = Explanation::of_finding(run, finding, shown.remarks, &shown.records);
@@ -493,7 +496,8 @@ mod tests {
     #[test]
     fn what_did_not_happen_is_answered_with_how_far_it_came_and_which_node_refused() {
         let mut run = example::summary();
-        let (master, offset) = (rcsim_protocol::NodeIx(0), rcsim_protocol::Offset(0));
+        let master = rcsim_protocol::NodeIx(0);
+        let offset = rcsim_protocol::Offset(0);
         let at_n5 = |at_ns, event| Record { at_ns, place: Some(Place(4)), event };
         run.records.extend([
             at_n5(0, Event::ReplicationUp { master, full: true, offset }),

@@ -211,7 +211,9 @@ fn more(operation: &Operation, told: Option<&OperationOutcome>, names: &Names) -
         Some(OperationOutcome::Failed(why)) => more.push_str(&format!(", :error {}", text(why))),
         _ => {}
     }
-    if let Some(place) = operation.answered_by.filter(|_| told.is_some()) {
+    if let Some(place) = operation.answered_by
+        && told.is_some()
+    {
         more.push_str(&format!(", :node {}", text(&names.place(place))));
     }
     more

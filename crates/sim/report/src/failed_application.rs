@@ -60,7 +60,8 @@ pub(crate) fn sections(run: &Summary, width: usize, paint: &dyn Paint) -> Vec<Ve
         return Vec::new();
     }
     let own_words = findings(run).flat_map(|finding| own_words(run, finding, paint));
-    let (digits, mut lines) = (second_digits(run), Vec::new());
+    let digits = second_digits(run);
+    let mut lines = Vec::new();
     let margin = stamp(time_ns(run), digits).len();
     for (at_ns, text) in excerpt(run, REQUEST_LINES, true) {
         let line = format!(" {:margin$}  {text}", at_ns.map(|it| stamp(it, digits)).unwrap_or_default());
@@ -120,13 +121,15 @@ fn is_exit_of(run: &Summary, finding: &Finding, program: &ProgramRun) -> bool {
 /// A Rust test prints its own words in front of the report.
 fn own_words(run: &Summary, finding: &Finding, paint: &dyn Paint) -> Vec<String> {
     let Some(application) = behind_finding(run, finding) else { return Vec::new() };
-    let (secrets, at) = (Secrets::of(run), stamp(finding.at_ns, second_digits(run)));
+    let secrets = Secrets::of(run);
+    let at = stamp(finding.at_ns, second_digits(run));
     let quote = |text: &str| in_line(&cut(&secrets.masked(text).replace('\t', " "))).into_owned();
     let Some(program) = run.programs.iter().find(|it| is_exit_of(run, finding, it)) else {
         let what = format!("{} at {at}", crate::verdict::finding_in_words(run, finding));
         return vec![paint.paint(Style::Bad, &what), format!("  {}", secrets.masked(&finding.text))];
     };
-    let (failures, mut lines) = (failures_of(run, program), Vec::new());
+    let failures = failures_of(run, program);
+    let mut lines = Vec::new();
     for (index, failure) in failures.iter().take(FAILURES_SHOWN).enumerate() {
         lines.push(paint.paint(Style::Bad, &quote(&failure.line)));
         let details = failure.details.iter().take(if index == 0 { DETAILS_SHOWN } else { 0 });

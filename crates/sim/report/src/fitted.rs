@@ -59,7 +59,8 @@ fn legend_of(title: &str, is_used: impl Fn(&Symbol) -> bool, paint: &dyn Paint) 
 }
 
 fn sentence(line: &StoryLine, digits: usize, paint: &dyn Paint, width: usize) -> Vec<String> {
-    let (time, symbol) = (stamp(line.at_ns, digits), line.sentence.symbol);
+    let time = stamp(line.at_ns, digits);
+    let symbol = line.sentence.symbol;
     let head = format!(" {time} {}  ", symbol.text());
     let said = in_line(&line.clause()).trim_end().to_owned();
     let why = in_line(&line.why()).into_owned();

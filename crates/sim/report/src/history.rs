@@ -19,7 +19,10 @@ pub(crate) fn lines(found: &Consistency, names: &Names, digits: usize, all: bool
     }
     let mut lines = vec![overview(found, keys)];
     for (noun, meaning, measure) in measures(found) {
-        let Some(first) = measure.first.as_ref().filter(|_| measure.count > 0) else { continue };
+        let Some(first) = measure.first.as_ref() else { continue };
+        if measure.count <= 0 {
+            continue;
+        }
         let count = format!("{} ({meaning})", counted_with_commas(measure.count, noun));
         if all {
             lines.push(format!("{count}, for example on key {}:", first.shown_by.key));
@@ -89,7 +92,8 @@ fn witness_lines(witness: &Witness, names: &Names, digits: usize) -> Vec<String>
 
 /// `c1: INCR returned 16 (T+41.101s to T+41.104s, on n4)`.
 fn operation(it: &Operation, names: &Names, digits: usize) -> String {
-    let (from, to) = (stamp(it.invoked_ns, digits), stamp(it.told_ns, digits));
+    let from = stamp(it.invoked_ns, digits);
+    let to = stamp(it.told_ns, digits);
     let by = it.answered_by.map(|place| format!(", on {}", names.place(place))).unwrap_or_default();
     format!("{}: {}{} ({from} to {to}{by})", names.client(it.client), asked(&it.kind), told(&it.outcome))
 }

@@ -181,7 +181,8 @@ impl RunReport<'_> {
 
     /// The first of several similar findings, with the nodes of all.
     fn finding(&self, similar_findings: &SimilarFindings<'_>) -> Vec<String> {
-        let (finding, names) = (similar_findings.first, &self.summary.names);
+        let finding = similar_findings.first;
+        let names = &self.summary.names;
         let digits = second_digits(self.summary);
         let times = match similar_findings.count() {
             1 => String::new(),
@@ -327,7 +328,8 @@ impl RunReport<'_> {
 
     fn history(&self) -> Vec<String> {
         let Some(found) = &self.summary.consistency else { return Vec::new() };
-        let (digits, all) = (second_digits(self.summary), self.has_details());
+        let digits = second_digits(self.summary);
+        let all = self.has_details();
         let title = "client history (linearizable: the key behaved as on a single server)";
         self.section(title, history::lines(found, &self.summary.names, digits, all))
     }
@@ -387,7 +389,8 @@ impl RunReport<'_> {
     fn footer(&self) -> Vec<String> {
         let Summary { sim_ns, events, messages, fingerprint, .. } = self.summary;
         let wall_ns = (self.about.wall_ms.max(0.0) * 1e6) as u64;
-        let (simulated, wall) = (length(*sim_ns), length(wall_ns / 100_000 * 100_000));
+        let simulated = length(*sim_ns);
+        let wall = length(wall_ns / 100_000 * 100_000);
         // The library reads no real clock.
         let wall = if wall_ns == 0 { String::new() } else { format!(" in {wall} of wall time") };
         let lines = [

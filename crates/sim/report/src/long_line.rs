@@ -18,7 +18,8 @@ pub fn json_lines(text: &str, indent: &str, width: usize) -> Vec<String> {
 fn divided(text: &str, indent: &str, width: usize, mark: &str) -> Vec<String> {
     let length = |text: &str| text.chars().count();
     let words = words(text, true).unwrap_or(vec![text]);
-    let (mut lines, mut line) = (Vec::new(), format!("{indent}{}", words[0]));
+    let mut lines = Vec::new();
+    let mut line = format!("{indent}{}", words[0]);
     for (index, word) in words.iter().enumerate().skip(1) {
         let end = if index + 1 == words.len() { 0 } else { mark.len() };
         if length(&line) + length(word) + end > width {

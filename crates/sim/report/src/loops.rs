@@ -75,7 +75,8 @@ impl Loop {
 
     /// `n4 was restarted 4 times`.
     pub(crate) fn effect(&self, run: &Summary) -> String {
-        let (name, count) = (run.names.place(self.place), self.rounds.len());
+        let name = run.names.place(self.place);
+        let count = self.rounds.len();
         let is_sync = |round: &usize| matches!(run.records[*round].event, Event::SyncAborted { .. });
         let is_start =
             |it: &Record| it.place == Some(self.place) && matches!(it.event, Event::Started { .. });

@@ -37,7 +37,8 @@ fn group_lines(
     let names = &run.names;
     let (Some(first), Some(last)) = (losses.first(), losses.last()) else { return Vec::new() };
     let by = by.map_or("an unknown node".to_owned(), |place| names.place(place));
-    let (from, to) = (stamp(first.acknowledged_ns, digits), stamp(last.acknowledged_ns, digits));
+    let from = stamp(first.acknowledged_ns, digits);
+    let to = stamp(last.acknowledged_ns, digits);
     let when = if losses.len() == 1 { format!("it at {from}") } else { format!("them from {from} to {to}") };
     let owner = names.place(last.owner);
     let fate = match last.is_removal {
@@ -80,7 +81,8 @@ fn command(loss: &Loss) -> String {
 
 /// What WAIT had returned for these writes, as sentences.
 pub(crate) fn wait_replies(losses: &[&Loss]) -> impl Iterator<Item = String> {
-    let (waited, refused) = (waited(losses), losses.iter().filter(|loss| loss.replicas == Some(0)).count());
+    let waited = waited(losses);
+    let refused = losses.iter().filter(|loss| loss.replicas == Some(0)).count();
     let waited = (waited > 0).then(|| format!("WAIT had confirmed {waited} of these writes on a replica"));
     waited
         .into_iter()

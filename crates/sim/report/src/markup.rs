@@ -70,7 +70,8 @@ mod tests {
             let inks = ["ink", "soft", "accent", "good", "warn", "bad", "fault"].map(str::to_owned);
             for ink in inks.into_iter().chain(shards) {
                 for ground in ["card", "paper"] {
-                    let (one, other) = (color(&ink), color(ground));
+                    let one = color(&ink);
+                    let other = color(ground);
                     let contrast = (one.max(other) + 0.05) / (one.min(other) + 0.05);
                     // WCAG 2.2, 1.4.3, level AA.
                     assert!(contrast >= 4.5, "--{ink} on --{ground}: {contrast:.2}");

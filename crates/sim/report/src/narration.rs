@@ -138,9 +138,12 @@ fn whole_millis(ns: u64) -> String {
 
 /// The lines for these records, up to `level`, in order of time.
 pub fn narrate(records: &[Record], names: &Names, faults: &[FaultLedger], level: Interest) -> Vec<StoryLine> {
-    let (mut lines, mut batches) = (Vec::<StoryLine>::new(), SlotBatches::default());
-    let (mut recent, mut forgotten) = (RecentLines::default(), Forgotten::default());
-    let (ends_ns, mut starts_ns) = (fault_ends_ns(records), BTreeMap::new());
+    let mut lines = Vec::<StoryLine>::new();
+    let mut batches = SlotBatches::default();
+    let mut recent = RecentLines::default();
+    let mut forgotten = Forgotten::default();
+    let ends_ns = fault_ends_ns(records);
+    let mut starts_ns = BTreeMap::new();
     let names = &mut names.clone();
     for (index, record) in records.iter().enumerate() {
         match record.event {
@@ -249,7 +252,10 @@ fn subjects(record: &Record, said: &Sentence, names: &Names) -> Vec<String> {
 fn told_by_fault(record: &Record, names: &Names, lines: &[StoryLine]) -> bool {
     let by_fault =
         matches!(record.event, Event::Crashed | Event::PoweredOff | Event::Paused | Event::Resumed);
-    let Some(place) = record.place.filter(|_| by_fault) else { return false };
+    let Some(place) = record.place else { return false };
+    if !by_fault {
+        return false;
+    }
     let name = names.place(place);
     let mut same_time = lines.iter().rev().take_while(|line| line.at_ns == record.at_ns);
     same_time.any(|line| line.sentence.symbol == Symbol::Fault && line.who.contains(&name))
@@ -262,7 +268,8 @@ fn is_over_at_once(record: &Record, starts_ns: &BTreeMap<u32, u64>) -> bool {
 
 /// For the index of each record that starts a fault, the time of that fault's next end, if it has one.
 pub fn fault_ends_ns(records: &[Record]) -> BTreeMap<usize, u64> {
-    let (mut next_ns, mut ends_ns) = (BTreeMap::new(), BTreeMap::new());
+    let mut next_ns = BTreeMap::new();
+    let mut ends_ns = BTreeMap::new();
     for (index, record) in records.iter().enumerate().rev() {
         match record.event {
             Event::FaultEnded { fault } => _ = next_ns.insert(fault, record.at_ns),
@@ -347,7 +354,8 @@ pub fn aligned(lines: &[StoryLine], digits: usize, paint: &dyn Paint) -> Vec<Str
         let head = paint.paint(Style::Dim, &stamp(line.at_ns, digits));
         let symbol = paint.paint(style, line.sentence.symbol.text());
         let who = pad(&who(line), who_width, Align::Left);
-        let (what, why) = (what(line), line.why());
+        let what = what(line);
+        let why = line.why();
         let gap = if why.is_empty() { 0 } else { what_width };
         let what = paint.paint(style, &pad(&what, gap, Align::Left));
         let why = if why.is_empty() { why } else { format!("  {}", paint.paint(Style::Dim, &in_line(&why))) };
@@ -409,8 +417,8 @@ mod tests {
         let at =
             |at_ms: u64, place, event| Record { at_ns: at_ms * 1_000_000, place: Some(Place(place)), event };
         let cause = rcsim_observe::reason::StateCause::Minority { reachable: 1, needed: 2 };
-        let (down, heard) =
-            (Event::StateFail { cause }, Event::FailReceived { subject: NodeIx(0), from: NodeIx(1) });
+        let down = Event::StateFail { cause };
+        let heard = Event::FailReceived { subject: NodeIx(0), from: NodeIx(1) };
         let records = [
             at(0, 1, down.clone()),
             at(1, 2, heard.clone()),
@@ -455,7 +463,8 @@ mod tests {
 
     #[test]
     fn a_line_is_compared_only_with_lines_of_the_same_words() {
-        let (mut recent, mut lines) = (RecentLines::default(), Vec::new());
+        let mut recent = RecentLines::default();
+        let mut lines = Vec::new();
         for fault in 100..1_100 {
             let sentence = sentence(&Event::FaultStarted { fault }, &example::names(), &[]);
             let line = StoryLine { at_ns: 0, last_ns: 0, who: Vec::new(), sentence, again: 0 };

@@ -222,7 +222,9 @@ impl NodeStates {
         let Some(node) = world.node(place) else { return };
         let old =
             world.place_of(old_master).and_then(|place| world.node(place)).filter(|it| it.me() == old_master);
-        let (at_ns, own, old_master) = (world.now_ns(), node.offset(), old.map(NodeView::offset));
+        let at_ns = world.now_ns();
+        let own = node.offset();
+        let old_master = old.map(NodeView::offset);
         let is_empty = node.can_read_keys() && node.slots_with_keys().is_empty();
         self.promotions.push(PromotionOffsets { at_ns, place, own, is_empty, old_master });
     }
@@ -283,7 +285,8 @@ fn suspects_its_master(node: &dyn NodeView) -> bool {
 
 impl NodeState {
     fn of(node: &dyn NodeView, place: Place, world: &dyn WorldView) -> Option<NodeState> {
-        let (me, settings) = (node.peer(node.me())?, node.settings());
+        let me = node.peer(node.me())?;
+        let settings = node.settings();
         Some(NodeState {
             is_master: me.flags.any(NodeFlags::MASTER),
             master: me.master,

@@ -12,7 +12,8 @@ use crate::narration::named;
 
 /// The records of the outline, in order.
 pub(crate) fn outline(records: &[Record]) -> Vec<Record> {
-    let (mut known, decisive) = (Known::default(), decisive_suspicions(records));
+    let mut known = Known::default();
+    let decisive = decisive_suspicions(records);
     let is_kept = |(index, record): &(usize, &Record)| match record.event {
         Event::Pfail { .. } => decisive.contains(index),
         Event::ReplicationDown { .. } => !changes_role(record, &records[index + 1..]),
@@ -54,7 +55,8 @@ impl Known {
 /// The indexes of the first suspicions of nodes that were then marked as failed.
 fn decisive_suspicions(records: &[Record]) -> BTreeSet<usize> {
     let mut open: BTreeMap<NodeIx, BTreeMap<Option<Place>, usize>> = BTreeMap::new();
-    let (mut decisive, mut failed) = (BTreeSet::new(), BTreeSet::new());
+    let mut decisive = BTreeSet::new();
+    let mut failed = BTreeSet::new();
     for (index, record) in records.iter().enumerate() {
         match record.event {
             Event::Pfail { subject } if !failed.contains(&subject) => {
@@ -106,7 +108,8 @@ pub(crate) fn returned_nodes(run: &Summary) -> Vec<String> {
     let clause = |(node, places): (NodeIx, BTreeSet<Place>)| {
         let places: Vec<Place> =
             places.into_iter().filter(|it| !forgotten.0.contains(&(Some(*it), node))).collect();
-        let (node, nodes) = (run.names.node(node), named(&places, &run.names));
+        let node = run.names.node(node);
+        let nodes = named(&places, &run.names);
         (!places.is_empty())
             .then(|| format!("{node} was forgotten, but is back in the node table of {nodes}"))
     };
@@ -119,7 +122,8 @@ mod tests {
 
     #[test]
     fn of_many_suspicions_only_the_first_that_led_to_a_failure_is_told() {
-        let (subject, other) = (NodeIx(0), NodeIx(5));
+        let subject = NodeIx(0);
+        let other = NodeIx(5);
         let fail = Event::Fail { subject, reports: 1, own_vote: true, needed: 2 };
         let events = [
             (1, Event::Pfail { subject }),

@@ -9,7 +9,9 @@ const QUOTES: [char; 2] = ['"', '\''];
 
 /// The text with `…` for each password. It may have Redis commands or shell commands.
 pub fn without_passwords(text: &str) -> String {
-    let (mut shown, mut earlier, mut rest) = (String::new(), Vec::new(), text);
+    let mut shown = String::new();
+    let mut earlier = Vec::new();
+    let mut rest = text;
     while let Some(start) = rest.find(|it: char| !it.is_whitespace()) {
         let (gap, tail) = rest.split_at(start);
         let (token, tail) = tail.split_at(token_length(tail));

@@ -116,7 +116,8 @@ impl<'a> RunRequests<'a> {
     pub fn lines(&self) -> Vec<String> {
         let digits = crate::time::second_digits(self.run);
         let line = |it: ShownRequest<'_>| {
-            let (sent_ns, connection) = (it.logged.sent_ns, it.connection());
+            let sent_ns = it.logged.sent_ns;
+            let connection = it.connection();
             let text = format!("{} #{connection} {}", it.application.name, it.line(usize::MAX, None));
             format!(" {} {}", stamp(sent_ns, digits), in_line(&text))
         };
@@ -189,7 +190,8 @@ impl ShownRequest<'_> {
 
     /// An element of `requests` in the JSON of a run, and a line of `--history`.
     pub fn to_json(self) -> Value {
-        let (logged, run) = (self.logged, self.of.run);
+        let logged = self.logged;
+        let run = self.of.run;
         let millis = |ns| millis_json(Millis::from_ns(ns));
         let words = logged.command().map(|command| words::command_words(command, &self.of.secrets));
         let keys = (0..u32::BITS)

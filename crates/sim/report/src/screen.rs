@@ -51,7 +51,8 @@ fn fit_line(line: &str, width: usize) -> String {
 
 /// Fills lines with words. `indents` are those of the first line and of the others; `end` ends all lines but the last.
 fn filled(words: &[&str], indents: [usize; 2], end: &str, width: usize) -> String {
-    let (mut lines, mut used) = (String::new(), 0);
+    let mut lines = String::new();
+    let mut used = 0;
     for (index, word) in words.iter().enumerate() {
         let reserved = if index + 1 == words.len() { 0 } else { end.len() };
         if index > 0 && used + columns(word) + reserved <= width {
@@ -90,8 +91,11 @@ fn is_command(text: &str) -> bool {
 /// The words, each with the blanks before it. For a shell, blanks within quotes belong to their word; `None` if a quote
 /// is not closed.
 pub(crate) fn words(text: &str, is_for_shell: bool) -> Option<Vec<&str>> {
-    let (mut words, mut start) = (Vec::new(), 0);
-    let (mut quote, mut is_escaped, mut is_in_gap) = (None, false, false);
+    let mut words = Vec::new();
+    let mut start = 0;
+    let mut quote = None;
+    let mut is_escaped = false;
+    let mut is_in_gap = false;
     for (at, letter) in text.char_indices() {
         let is_blank = letter == ' ' && quote.is_none() && !is_escaped;
         if is_blank && !is_in_gap {

@@ -190,7 +190,9 @@ mod tests {
 
     #[test]
     fn every_event_has_its_sentence() {
-        let (events, names, faults) = (example::every_event(), example::names(), example::faults());
+        let events = example::every_event();
+        let names = example::names();
+        let faults = example::faults();
         let kinds: Vec<&str> = events.iter().map(Event::name).collect();
         assert_eq!(kinds, event_names());
         let lines: Vec<String> = events

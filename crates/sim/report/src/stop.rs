@@ -82,7 +82,8 @@ impl LessonSection<'_> {
     fn introduction(&self, record: &Record) -> Option<StoryLine> {
         let Event::NodeAdded { node, how: Arrival::Gossip } = record.event else { return None };
         let Summary { names, faults, records, .. } = self.run;
-        let (teller, name) = (self.tellers.of(record)?, names.node(node));
+        let teller = self.tellers.of(record)?;
+        let name = names.node(node);
         let mut starts =
             records.iter().filter(|it| it.event.kind() == EventKind::Started && it.at_ns <= record.at_ns);
         starts.find(|it| it.place.is_some_and(|place| names.place(place) == name))?;

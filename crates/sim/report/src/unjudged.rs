@@ -100,7 +100,9 @@ pub(crate) fn next_step(run: &Summary) -> Option<String> {
     const STEP: &str =
         "next: to judge the rest, leave out `until`, add `\"end\": \"judged\"`, or give a later `--until`";
     let unjudged = &run.judgement().unjudged;
-    if let Some(at_ns) = Impact::of(run).judged_by_ns.filter(|_| !unjudged.is_empty()) {
+    if let Some(at_ns) = Impact::of(run).judged_by_ns
+        && !unjudged.is_empty()
+    {
         return Some(format!("{STEP}: a copy of this run needed {}s in all", at_ns.div_ceil(1_000_000_000)));
     }
     // More time is of no use to a run that reached another limit.

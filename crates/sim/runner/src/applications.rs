@@ -121,7 +121,8 @@ fn mark_lost_requests(application: &mut Application, losses: &[Loss]) {
 
 /// Adds the requests of an application to the figures of the clients.
 pub(crate) fn add_requests(tally: &Tally, summary: &mut Summary) {
-    let (requests, failures) = (tally.requests(), tally.failures());
+    let requests = tally.requests();
+    let failures = tally.failures();
     let hanging: u64 = failures.iter().filter(|it| it.kind.is_unanswered()).map(|it| it.count).sum();
     summary.clients.ok += requests.served;
     summary.clients.failed += requests.failed;

@@ -74,7 +74,8 @@ impl BenchCluster {
     /// Runs the cluster for this many virtual milliseconds. The caller measures the real time.
     pub fn run(&mut self, virtual_ms: u64) -> BenchRun {
         let engine = &mut self.engine;
-        let (events, messages) = (engine.handled(), engine.world().message_count());
+        let events = engine.handled();
+        let messages = engine.world().message_count();
         let end = engine.now() + Span::from_millis(virtual_ms);
         let mut operations = 0;
         while engine.now() < end {

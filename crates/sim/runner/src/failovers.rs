@@ -399,7 +399,8 @@ mod tests {
     impl rcsim_observe::Observer for Promoting {
         fn record(&mut self, record: &super::Record, world: &dyn super::WorldView) {
             if self.0.stages.is_empty() {
-                let (cause, old_master) = (super::PromotionCause::Update, Some(super::NodeIx(0)));
+                let cause = super::PromotionCause::Update;
+                let old_master = Some(super::NodeIx(0));
                 let event = super::Event::Promoted { cause, old_master, epoch: super::Epoch(9), slots: 1 };
                 self.0.observe(
                     &super::Record { at_ns: record.at_ns, place: Some(super::Place(3)), event },

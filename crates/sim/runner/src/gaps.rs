@@ -21,7 +21,8 @@ pub(crate) fn check(run: &Summary) -> Result<(), ServerError> {
         Some((finding, run.programs.iter().rfind(|program| program.id == id)?))
     });
     let Some((finding, program)) = failure else { return Ok(()) };
-    let (name, output) = (&program.terminal, program.shown());
+    let name = &program.terminal;
+    let output = program.shown();
     let mut lines =
         vec![format!("{name} met no fault but failed, perhaps because of what rcsim does not simulate:")];
     for application in applications {

@@ -89,7 +89,8 @@ impl ImpactMeter {
         if !master.peer(master.me()).is_some_and(|me| me.flags.any(NodeFlags::MASTER)) {
             return;
         }
-        let (settings, now_ns) = (master.settings(), view.now_ns());
+        let settings = master.settings();
+        let now_ns = view.now_ns();
         let evictions = self.evictions.get_or_insert_with(|| Evictions {
             count: 0,
             bytes: 0,
@@ -156,7 +157,8 @@ impl ImpactMeter {
             clients,
             self.healed_ns.unwrap_or(u64::MAX),
         );
-        let (mut requests_by_client, mut total) = (requests.by_client(), Requests::default());
+        let mut requests_by_client = requests.by_client();
+        let mut total = Requests::default();
         requests_by_client.extend(results.applications.iter().map(Tally::requests));
         requests_by_client.iter().for_each(|requests| total += *requests);
         let open_slots = open_slots(&view);

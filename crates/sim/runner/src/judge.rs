@@ -101,7 +101,8 @@ impl Judge {
 
     fn check_new_operations(&mut self, operations: &OperationLog, view: &dyn WorldView) {
         if self.operations_checked < operations.len() {
-            let (unpacked, new) = (operations.unpacked(), operations.len() - self.operations_checked);
+            let unpacked = operations.unpacked();
+            let new = operations.len() - self.operations_checked;
             self.checks.observe_operations(&unpacked[unpacked.len() - new..], view);
             self.operations_checked = operations.len();
         }

@@ -101,7 +101,8 @@ impl JudgedRun {
     }
 
     fn new(engine: Engine<World>, options: Options) -> JudgedRun {
-        let (scenario, view) = (engine.world().scenario(), engine.world().at(0));
+        let scenario = engine.world().scenario();
+        let view = engine.world().at(0);
         let judge = Judge::new(scenario, &view);
         JudgedRun {
             impact: ImpactMeter::new(scenario, judge.service(), &view),
@@ -159,7 +160,8 @@ impl JudgedRun {
     /// Ends all active faults. Returns `false` if there were none. Lost writes are counted first, because the clients
     /// continue and overwrite them.
     pub(crate) fn heal_all_faults(&mut self, observer: &mut dyn Observer) -> bool {
-        let (now_ns, world) = (self.now_ns(), self.engine.world());
+        let now_ns = self.now_ns();
+        let world = self.engine.world();
         if world.has_open_fault() {
             self.judge.count_losses(&world.at(now_ns));
             self.impact.note_final_heal(now_ns);
@@ -228,7 +230,8 @@ impl JudgedRun {
     pub fn missing_real_writes(&mut self) -> (Vec<MissingWrite>, Option<u64>) {
         // A write by a blocked client has no record, so it may still be in the journal.
         self.check_results(&mut ());
-        let (view, ledger) = (self.engine.world().at(self.engine.now().0), self.judge.ledger_mut());
+        let view = self.engine.world().at(self.engine.now().0);
+        let ledger = self.judge.ledger_mut();
         ledger.look_at_real_writes(&view);
         (ledger.missing_real_writes(), ledger.real_writes_forgotten_until_ns())
     }
@@ -370,11 +373,15 @@ impl JudgedRun {
         let now_ns = self.now_ns();
         let (world, schedule) = self.engine.parts();
         let receipts = world.application_hosts(schedule).take_receipts();
-        let (records, edges) = (world.take_records(), world.take_entry_starts_and_ends());
-        let (commands, due_checks) = (world.take_command_results(), world.take_due_checks());
-        let (audits, reconfigurations) = (world.take_audit_reports(), world.take_reconfigurations());
+        let records = world.take_records();
+        let edges = world.take_entry_starts_and_ends();
+        let commands = world.take_command_results();
+        let due_checks = world.take_due_checks();
+        let audits = world.take_audit_reports();
+        let reconfigurations = world.take_reconfigurations();
         let mut writes = world.take_key_writes().into_iter().peekable();
-        let (view, is_followed) = (world.at(now_ns), world.applications().are_writes_followed());
+        let view = world.at(now_ns);
+        let is_followed = world.applications().are_writes_followed();
         receipts.into_iter().for_each(|receipt| self.judge.note_receipt(receipt, &view));
         for (index, record) in records.iter().enumerate() {
             while let Some((_, write)) = writes.next_if(|(earlier_records, _)| *earlier_records <= index) {

@@ -69,7 +69,8 @@ pub fn lesson_observed(scenario: &Scenario, seed: u64, observer: &mut dyn Observ
     let end_ns = scenario.until.as_nanos();
     let records = run.event_records();
     let records = &records[..records.partition_point(|record| record.at_ns <= end_ns)];
-    let (mut from, mut from_ns) = (0, 0);
+    let mut from = 0;
+    let mut from_ns = 0;
     let reached: Vec<Result<(RunMoment, Range<usize>), NoStop>> = scenario
         .lesson
         .iter()
@@ -141,7 +142,9 @@ mod tests {
         );
         let missed: Vec<Option<NoStop>> =
             lesson.stops.iter().map(|stop| stop.as_ref().err().copied()).collect();
-        let (never, late, passed) = (Some(NoStop::Never), Some(NoStop::TooLate), Some(NoStop::Passed));
+        let never = Some(NoStop::Never);
+        let late = Some(NoStop::TooLate);
+        let passed = Some(NoStop::Passed);
         assert_eq!(missed, [None, None, None, never, late, None, passed], "nobody is killed twice");
         let reached: Vec<&LessonStop> = lesson.stops.iter().flatten().collect();
         let [first, second, third, last] = reached.as_slice() else { unreachable!("four are reached") };

@@ -35,10 +35,14 @@ const SHORTEST_FAULT_NS: u64 = 1_000_000;
 /// # Errors
 /// The binary cannot be simulated, or does not list its commands.
 pub fn plan_for(scenario: &Scenario, seed: u64, servers: &Servers) -> Result<Scenario, ServerError> {
-    let Some(binary) = servers.common_binary().filter(|_| scenario.draws_everything()) else {
+    let Some(binary) = servers.common_binary() else {
         return Ok(plan(scenario, seed));
     };
-    let (table, mut template) = (CommandTable::of(binary)?, scenario.clone());
+    if !scenario.draws_everything() {
+        return Ok(plan(scenario, seed));
+    }
+    let table = CommandTable::of(binary)?;
+    let mut template = scenario.clone();
     let Identity { product, release, .. } = binary.identity();
     if scenario.cluster.version == Version::default() && !servers.has_binary_for_a_version() {
         template.cluster.version = Series::of_server(product, release).version_with_its_commands();
@@ -92,7 +96,9 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Scenario {
         entries.iter_mut().for_each(|entry| replace_zones_by_nodes(&mut entry.action, zones));
     }
     let stream = &mut streams.stream("nemesis-request", &[]);
-    if let Some(writes) = planned.take_request_faults().filter(|_| stream.chance(1, 2)) {
+    if let Some(writes) = planned.take_request_faults()
+        && stream.chance(1, 2)
+    {
         entries = vec![pick_request_fault(writes, stream)];
     }
     planned.nemesis = entries.is_empty().then(|| nemesis.clone());
@@ -140,7 +146,8 @@ fn pick_first_start(nemesis: &Nemesis, scenario: &Scenario, streams: &Streams) -
 
 /// A fault at one of the applications' first writes.
 fn pick_request_fault(writes: u32, stream: &mut Stream) -> Entry {
-    let (mut filter, second) = (RequestFilter::default(), Span::from_secs(1));
+    let mut filter = RequestFilter::default();
+    let second = Span::from_secs(1);
     RequestFilter::ANY_WRITE.clone_into(&mut filter.command);
     let action = match stream.below(8) {
         0 | 1 => Extension::LoseReply(true),
@@ -196,7 +203,8 @@ fn plan_faults(
     (allowed, max_victims): (&[usize], usize),
     streams: &Streams,
 ) -> Vec<Entry> {
-    let (mut entries, mut active) = (Vec::new(), Vec::<ActiveFault>::new());
+    let mut entries = Vec::new();
+    let mut active = Vec::<ActiveFault>::new();
     let mut start_ns = nemesis.from.as_nanos();
     for number in 1_usize.. {
         let mut stream = streams.stream("nemesis", &[&number.to_string()]);
@@ -209,7 +217,8 @@ fn plan_faults(
         }
         let length_ns = pick_duration_ns(nemesis.length, &mut stream).min(left_ns);
         // Rounded to whole microseconds, so that the scenario is easy to read.
-        let (at_ns, length_ns) = (start_ns / 1_000 * 1_000, length_ns / 1_000 * 1_000);
+        let at_ns = start_ns / 1_000 * 1_000;
+        let length_ns = length_ns / 1_000 * 1_000;
         active.retain(|fault| fault.until_ns > at_ns);
         if active.len() >= nemesis.at_most_at_once as usize {
             continue;

@@ -69,7 +69,9 @@ impl FaultGenerator<'_> {
         length: Span,
         choices: &mut dyn Choices,
     ) -> Option<RandomFault> {
-        let (victim, count, length) = (*candidates.first()?, self.nodes.len(), Some(length));
+        let victim = *candidates.first()?;
+        let count = self.nodes.len();
+        let length = Some(length);
         let target = |index: usize| Target::Node(self.nodes[index].clone());
         let node = target(victim);
         let peer = (victim + 1 + choices.index((count - 1).max(1))) % count;
@@ -107,7 +109,8 @@ impl FaultGenerator<'_> {
     }
 
     fn restart(&self, who: Target, choices: &mut dyn Choices) -> Action {
-        let (disk, address) = (DiskContents::Kept, Address::Same);
+        let disk = DiskContents::Kept;
+        let address = Address::Same;
         match self.pick_version(choices) {
             Some(version) => Action::Upgrade { who, disk, address, version },
             None => Action::Restart { who, disk, address },

@@ -107,7 +107,8 @@ struct Trial<'a> {
 impl<'a> Trial<'a> {
     fn new(mut run: JudgedRun, go_on: &'a dyn Fn() -> bool) -> Trial<'a> {
         run.hand_to_operator();
-        let (view, events) = (run.world().at(run.now_ns()), run.engine().handled());
+        let view = run.world().at(run.now_ns());
+        let events = run.engine().handled();
         let nodes = (0..view.place_count()).filter_map(|place| view.node(Place(place)));
         let timeouts_ms = nodes.map(|node| node.settings().cluster_node_timeout);
         Trial {
@@ -122,7 +123,8 @@ impl<'a> Trial<'a> {
 
     /// `None` if a step has nothing to act on, or if the cluster does not recover.
     fn carry_out(&mut self, plan: &[StepKind], before: &Summary) -> Option<Repair> {
-        let (began_ns, mut steps) = (self.run.now_ns(), Vec::new());
+        let began_ns = self.run.now_ns();
+        let mut steps = Vec::new();
         for kind in plan {
             if !steps.is_empty() {
                 self.advance(SYNC_NS)?;
@@ -141,7 +143,8 @@ impl<'a> Trial<'a> {
         let impact = Impact::of(&after);
         let lost_writes = (knows_lost_writes(Impact::of(before)) && knows_lost_writes(impact))
             .then(|| after.clients.lost_acknowledged.saturating_sub(before.clients.lost_acknowledged));
-        let (all, earlier) = (impact.lost_data(), Impact::of(before).lost_data());
+        let all = impact.lost_data();
+        let earlier = Impact::of(before).lost_data();
         let lost_data =
             KeyCount::new(all.keys.saturating_sub(earlier.keys), all.bytes.saturating_sub(earlier.bytes));
         let has_worked = !impact.is_still_without_writes() && after.ending.unreachable.is_empty();
@@ -179,7 +182,8 @@ impl<'a> Trial<'a> {
     }
 
     fn advance(&mut self, by_ns: u64) -> Option<()> {
-        let (until_ns, last_event) = (self.run.now_ns() + by_ns, self.last_event);
+        let until_ns = self.run.now_ns() + by_ns;
+        let last_event = self.last_event;
         self.run.advance(until_ns, &mut (), &mut |run| run.engine().handled() >= last_event);
         self.can_continue().then_some(())
     }

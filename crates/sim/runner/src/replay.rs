@@ -86,7 +86,8 @@ mod tests {
     #[test]
     fn the_messages_of_a_time_are_those_that_were_sent_in_it() {
         let scenario = Scenario::named("x");
-        let (from, to) = (2_000_000_000, 3_000_000_000);
+        let from = 2_000_000_000;
+        let to = 3_000_000_000;
         let packets = RunReplay::new(&scenario, 1).packets(from, to);
         assert!(packets.len() > 10, "six nodes talk all the time");
         assert!(packets.iter().all(|packet| (from..=to).contains(&packet.sent_ns)));

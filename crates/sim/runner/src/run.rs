@@ -164,7 +164,8 @@ fn time_to_judge_sync(run: &JudgedRun, go_on: &dyn Fn() -> bool) -> Option<u64> 
     if !view.has_bulk() || !nodes.any(|node| node.is_in_full_sync() || node.is_loading()) {
         return None;
     }
-    let (budget, servers) = (run.engine().handled() + repair::EVENT_BUDGET, &Servers::default());
+    let budget = run.engine().handled() + repair::EVENT_BUDGET;
+    let servers = &Servers::default();
     let mut observer = ();
     let mut fork = Driver::new(run.clone(), budget, servers, go_on, &mut observer);
     fork.run.hand_to_operator();
@@ -319,7 +320,8 @@ impl<'a> Driver<'a> {
     }
 
     fn execute(&mut self, until_ns: u64) -> Result<(), Abort> {
-        let (budget, go_on) = (self.budget, self.go_on);
+        let budget = self.budget;
+        let go_on = self.go_on;
         let watch = &mut self.watch;
         let is_reached = self.run.advance(until_ns, self.observer, &mut |run| {
             if let Some(watch) = watch

@@ -109,7 +109,8 @@ impl Diagnostics {
             message.truncate(crate::source::floor(&message, LONGEST_MESSAGE));
             message.push('…');
         }
-        let (pointer, also) = (String::new(), Vec::new());
+        let pointer = String::new();
+        let also = Vec::new();
         let diagnostic =
             Diagnostic { severity, code, message, pointer, label: None, help: None, note: None, place, also };
         if self.count(severity) == MOST_KEPT {
@@ -229,7 +230,8 @@ impl Diagnostics {
         let SourceText { name, text } = &self.sources[place.source];
         let others = || diagnostic.also.iter().filter(|(other, _)| other.source == place.source);
         let places = || others().map(|(other, _)| *other).chain([place]);
-        let (first, last) = (places().map(|it| it.start).min()?, places().map(|it| it.end).max()?);
+        let first = places().map(|it| it.start).min()?;
+        let last = places().map(|it| it.end).max()?;
         // A mark at the end of the text is shown on the line before it.
         let before = text[..first].strip_suffix('\n').unwrap_or(&text[..first]);
         let start = before.rfind('\n').map_or(0, |line_feed| line_feed + 1);

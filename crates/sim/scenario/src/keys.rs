@@ -185,7 +185,8 @@ impl<'r, 'v> KeyReader<'r, 'v> {
 
 /// The value of an object with these keys; all others have their defaults.
 pub(crate) fn completed<T: KeyValue>(json: &str) -> T {
-    let (vocabulary, mut diagnostics) = (Vocabulary::default(), Diagnostics::default());
+    let vocabulary = Vocabulary::default();
+    let mut diagnostics = Diagnostics::default();
     let mut reading = Reading::new(&vocabulary, &mut diagnostics);
     T::read(&default(json), &T::KIND, &mut reading).expect("no other key is required")
 }

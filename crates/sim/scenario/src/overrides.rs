@@ -89,7 +89,8 @@ pub(crate) fn step<'n>(
         return Err("a path cannot have an empty part".to_owned());
     }
     let pointer = format!("{}/{}", node.pointer, escape(segment));
-    let (description, is_timeline) = (node.describe(), node.pointer == "/timeline");
+    let description = node.describe();
+    let is_timeline = node.pointer == "/timeline";
     if segment == NEW && matches!(&node.data, TreeData::Object(fields) if fields.is_empty()) {
         node.data = TreeData::List(Vec::new());
     }

@@ -217,7 +217,8 @@ fn exceeded_limit(text: &str) -> Option<(usize, String)> {
         return Some((0, limits::too_long()));
     }
     let mut scanner = Scanner::new(text, &ScannerOptions::default());
-    let (mut values, mut depth) = (0, 0_usize);
+    let mut values = 0;
+    let mut depth = 0_usize;
     while let Ok(Some(token)) = scanner.scan() {
         match token {
             Token::OpenBrace | Token::OpenBracket => (values, depth) = (values + 1, depth + 1),

@@ -90,7 +90,8 @@ impl<'t> Timing<'t> {
                 }
             }
         }
-        let (blamed, latest_by_name) = (vec![false; entries.len()], BTreeMap::new());
+        let blamed = vec![false; entries.len()];
+        let latest_by_name = BTreeMap::new();
         Timing { entries, nemesis, diagnostics, blamed, by_name, endings, latest_by_name }
     }
 

@@ -44,7 +44,8 @@ impl Interpreter {
         if depth > DEEPEST_SYNTAX {
             return Err(self.meter().exceed(format_args!("{DEEPEST_SYNTAX} levels of nesting in its text")));
         }
-        let (mut words, mut at) = (vec![Vec::new()], 0);
+        let mut words = vec![Vec::new()];
+        let mut at = 0;
         while let Some(piece) = pieces.get(at) {
             let group = if is_sign(piece, "{") { self.group(&pieces[at + 1..], size, depth)? } else { None };
             let Some((choices, length)) = group else {
@@ -74,7 +75,9 @@ impl Interpreter {
 
     /// The choices of the group after a `{`, and its length with the `}`; `None` if the brace is plain text.
     fn group(&self, pieces: &[Piece], size: usize, depth: u32) -> Result<Option<(Words, usize)>, Flow> {
-        let (mut open, mut start, mut parts) = (0, 0, Vec::new());
+        let mut open = 0;
+        let mut start = 0;
+        let mut parts = Vec::new();
         for (at, piece) in pieces.iter().enumerate() {
             self.meter().spend(16)?;
             if is_sign(piece, "{") {
@@ -110,7 +113,8 @@ impl Interpreter {
         let letter = |text: &str| {
             text.parse::<char>().ok().filter(char::is_ascii_alphabetic).map(|it| i128::from(it as u8))
         };
-        let (numbers, letters) = (number(first).zip(number(last)), letter(first).zip(letter(last)));
+        let numbers = number(first).zip(number(last));
+        let letters = letter(first).zip(letter(last));
         let (Some((from, to)), Some(step)) = (numbers.or(letters), number(step)) else { return Ok(None) };
         let step = step.abs().max(1) * if to < from { -1 } else { 1 };
         let count = self.bound_words(usize::try_from((to - from) / step + 1).unwrap_or(usize::MAX))?;

@@ -97,7 +97,8 @@ impl Interpreter {
 
     /// The commands of a pipeline run one after the other, each with the output of the one before.
     async fn pipeline(&mut self, commands: &[ShellCommand]) -> CommandOutcome {
-        let (mut statuses, mut input) = (Vec::new(), None);
+        let mut statuses = Vec::new();
+        let mut input = None;
         for (index, command) in commands.iter().enumerate() {
             let mut part = self.subshell()?;
             if let Some(text) = input.take() {
@@ -148,7 +149,8 @@ impl Interpreter {
         Box::pin(async move {
             self.step().await?;
             self.descend()?;
-            let (mut saved, pipes) = (SavedStreams::new(), self.pipes.len());
+            let mut saved = SavedStreams::new();
+            let pipes = self.pipes.len();
             let outcome = match &command.kind {
                 CommandKind::Simple { assignments, words } => {
                     Box::pin(self.simple(command, assignments, words, &mut saved)).await.map(|it| (it, true))
@@ -241,7 +243,8 @@ impl Interpreter {
 
     /// `while` and `until`
     async fn repeat(&mut self, condition: &List, until: bool, body: &List) -> CommandOutcome {
-        let (mut status, activity) = (0, (self.sleeps, self.last_job));
+        let mut status = 0;
+        let activity = (self.sleeps, self.last_job);
         let mut is_first = true;
         loop {
             self.loops += 1;

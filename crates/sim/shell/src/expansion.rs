@@ -55,7 +55,8 @@ impl Field {
 
 /// Splits an expanded word at the separators.
 fn split(segments: Vec<Segment>, separators: &str) -> Vec<Field> {
-    let (mut fields, mut present) = (Vec::new(), None::<Field>);
+    let mut fields = Vec::new();
+    let mut present = None::<Field>;
     // White space that has just ended a field forms one separator with a following `:` or the like.
     let mut is_after_space = false;
     for segment in segments {
@@ -103,7 +104,8 @@ impl Interpreter {
     /// The fields that words become: none, one or several for each.
     pub(crate) fn words<'a>(&'a mut self, words: &'a [Word]) -> Running<'a, Vec<String>> {
         Box::pin(async move {
-            let (mut fields, mut bytes) = (Vec::new(), 0);
+            let mut fields = Vec::new();
+            let mut bytes = 0;
             for word in words {
                 let choices = if self.dialect == Dialect::Bash { self.expand_braces(word)? } else { None };
                 let choices: Vec<&[Piece]> = match &choices {
@@ -214,7 +216,8 @@ impl Interpreter {
 
     fn segments<'a>(&'a mut self, pieces: &'a [Piece], is_split: bool) -> Running<'a, Vec<Segment>> {
         Box::pin(async move {
-            let (mut segments, mut bytes) = (Vec::new(), 0);
+            let mut segments = Vec::new();
+            let mut bytes = 0;
             for (index, piece) in pieces.iter().enumerate() {
                 let before = segments.len();
                 match piece {

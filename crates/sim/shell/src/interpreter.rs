@@ -195,7 +195,8 @@ impl Interpreter {
                 self.sh = dialect;
             }
         }
-        let (machine, shared) = (Arc::clone(&self.machine), Arc::clone(&self.shared));
+        let machine = Arc::clone(&self.machine);
+        let shared = Arc::clone(&self.shared);
         let main = Box::pin(async move {
             self.set_own_variables();
             let outcome = self.main_script(text).await;
@@ -207,7 +208,8 @@ impl Interpreter {
     /// Executes a script that was read by [`parse`](crate::parse). The result is its exit status: 0 if it only keeps its
     /// container alive. A refusal or a limit is printed, and gives 2.
     pub async fn run(mut self, script: &List) -> i32 {
-        let (machine, shared) = (Arc::clone(&self.machine), Arc::clone(&self.shared));
+        let machine = Arc::clone(&self.machine);
+        let shared = Arc::clone(&self.shared);
         let err = Arc::clone(&self.terminal[1]);
         let main = Box::pin(async move {
             self.set_own_variables();

@@ -75,8 +75,8 @@ impl Options {
             };
             if word == "--" {
                 break;
-            } else if let Some(letter) =
-                number_item.and_then(|item| item.chars().next()).filter(|_| is_number)
+            } else if let Some(letter) = number_item.and_then(|item| item.chars().next())
+                && is_number
             {
                 options.given.push((letter, word[1..].to_owned()));
             } else if !word.starts_with('-') || word == "-" || is_number && number_item.is_some() {

@@ -149,7 +149,8 @@ impl Interpreter {
     }
 
     pub(crate) async fn parameter<'p>(&mut self, parameter: &'p Parameter) -> Result<Expanded<'p>, Flow> {
-        let (name, is_all) = (&parameter.name, parameter.is_all());
+        let name = &parameter.name;
+        let is_all = parameter.is_all();
         if !parameter.exists_in(self.dialect) {
             return Err(
                 self.fail_expansion(format_args!("${{{name}…}}: Bad substitution (this is syntax of bash)"))
@@ -336,7 +337,8 @@ impl Interpreter {
             }
             _ => (),
         }
-        let (mut result, mut rest) = (String::new(), text);
+        let mut result = String::new();
+        let mut rest = text;
         while let Some(letter) = rest.chars().next() {
             let Some(length) = pattern.prefix(rest, true, meter)?.filter(|length| *length > 0) else {
                 result.push(letter);

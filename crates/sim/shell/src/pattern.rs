@@ -55,7 +55,8 @@ pub(crate) fn leading_class(text: &[char]) -> Option<(&'static [(char, char)], u
 /// The set after a `[`, and its length with the `]`.
 fn read_set(text: &[char], caret_negates: bool) -> Option<(Token, usize)> {
     let negated = text.first().is_some_and(|first| *first == '!' || caret_negates && *first == '^');
-    let (start, mut ranges) = (usize::from(negated), Vec::new());
+    let start = usize::from(negated);
+    let mut ranges = Vec::new();
     let mut at = start;
     let letter_at = |at: &mut usize| {
         *at += 1 + usize::from(text.get(*at) == Some(&'\\'));
@@ -79,7 +80,9 @@ impl Pattern {
     /// In dash only `!` negates a set, not `^`.
     pub(crate) fn new(text: &str, caret_negates: bool) -> Pattern {
         let text: Vec<char> = text.chars().collect();
-        let (mut tokens, mut at, mut has_sets) = (Vec::new(), 0, true);
+        let mut tokens = Vec::new();
+        let mut at = 0;
+        let mut has_sets = true;
         while let Some(&letter) = text.get(at) {
             at += 1;
             tokens.push(match letter {
@@ -150,7 +153,10 @@ impl Pattern {
                 }
             }
         };
-        let (mut places, mut next, mut length, mut found) = (Vec::new(), Vec::new(), 0, None);
+        let mut places = Vec::new();
+        let mut next = Vec::new();
+        let mut length = 0;
+        let mut found = None;
         reach(&mut places, 0);
         loop {
             if places.last() == Some(&self.tokens.len()) {

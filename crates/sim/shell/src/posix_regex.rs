@@ -74,7 +74,8 @@ fn push_set(result: &mut String, text: &[char], has_escapes: bool) -> Option<usi
 /// An expression in the syntax of `regex-lite`; `None` if that lacks a part of it. With `has_escapes`, `\t` is a tab.
 pub(crate) fn translate(text: &str, syntax: RegexSyntax, has_escapes: bool) -> Option<String> {
     let letters: Vec<char> = text.chars().collect();
-    let (mut result, mut at) = (String::new(), 0);
+    let mut result = String::new();
+    let mut at = 0;
     match syntax {
         RegexSyntax::Perl => return Some(text.to_owned()),
         RegexSyntax::Fixed => {
@@ -84,7 +85,8 @@ pub(crate) fn translate(text: &str, syntax: RegexSyntax, has_escapes: bool) -> O
         _ => (),
     }
     let is_basic = syntax == RegexSyntax::Basic;
-    let (mut is_first, mut is_repeated) = (true, false);
+    let mut is_first = true;
+    let mut is_repeated = false;
     while let Some(&first) = letters.get(at) {
         let is_escaped = first == '\\';
         let letter = if is_escaped { *letters.get(at + 1)? } else { first };
@@ -124,7 +126,9 @@ pub(crate) fn translate(text: &str, syntax: RegexSyntax, has_escapes: bool) -> O
 /// A translated expression with the alternatives of each group in the opposite order. Literal signs are escaped in it.
 fn mirror(translated: &str) -> String {
     let join = |alternatives: Vec<String>| alternatives.into_iter().rev().collect::<Vec<_>>().join("|");
-    let (mut outer, mut alternatives, mut present) = (Vec::new(), Vec::new(), String::new());
+    let mut outer = Vec::new();
+    let mut alternatives = Vec::new();
+    let mut present = String::new();
     let mut letters = translated.chars();
     while let Some(letter) = letters.next() {
         match letter {

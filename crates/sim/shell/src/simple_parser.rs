@@ -23,7 +23,9 @@ const DECLARATIONS: [&str; 5] = ["export", "local", "readonly", "declare", "type
 impl Parser<'_> {
     pub(crate) fn simple(&mut self) -> Parsed<ShellCommand> {
         let start = self.at;
-        let (mut assignments, mut words, mut redirections) = (Vec::new(), Vec::<Word>::new(), Vec::new());
+        let mut assignments = Vec::new();
+        let mut words = Vec::<Word>::new();
+        let mut redirections = Vec::new();
         let mut declares = false;
         loop {
             self.blanks();
@@ -158,7 +160,8 @@ impl Parser<'_> {
             (line_end, (line_end + 1).min(self.text.len()))
         });
         let line_ends: &[char] = if self.dialect == Dialect::Generic { &['\n', '\r'] } else { &['\n'] };
-        let (mut body, mut behind) = (String::new(), start);
+        let mut body = String::new();
+        let mut behind = start;
         for line in self.text[start..].split_inclusive('\n') {
             behind += line.len();
             let shown = if without_tabs { line.trim_start_matches('\t') } else { line };

@@ -94,7 +94,8 @@ impl Parser<'_> {
 
     /// An expression up to this end, which is taken; `None`, taking nothing, if there is no such end.
     pub(crate) fn arithmetic_until(&mut self, end: &str) -> Parsed<Option<Word>> {
-        let (rest, mut depth) = (self.rest(), 0_u32);
+        let rest = self.rest();
+        let mut depth = 0_u32;
         for (index, letter) in rest.char_indices() {
             if index > LONGEST_EXPRESSION {
                 let message = format!("{OVER_LIMIT}{LONGEST_EXPRESSION} bytes for one arithmetic expression");
@@ -230,7 +231,8 @@ impl Parser<'_> {
 
     /// `$'…'`
     fn ansi_text(&mut self, start: usize) -> Parsed<String> {
-        let (rest, mut is_escaped) = (self.rest(), false);
+        let rest = self.rest();
+        let mut is_escaped = false;
         let length = rest.find(|letter| {
             let is_end = letter == '\'' && !is_escaped;
             is_escaped = letter == '\\' && !is_escaped;

@@ -57,7 +57,8 @@ impl Probes {
 
     /// Takes the step that is due on a node, and schedules its next one.
     pub(crate) fn take_step(&mut self, place: Place, step: ProbeStep, cx: &mut ClusterContext<'_>) {
-        let (node, probe) = (&mut self.nodes[place.index()], probe_of(cx.io));
+        let node = &mut self.nodes[place.index()];
+        let probe = probe_of(cx.io);
         let (delay, step) = match step {
             ProbeStep::Ask => node.ask(place, &probe, cx),
             ProbeStep::Judge => node.judge_reply(place, &probe, cx),
@@ -115,7 +116,8 @@ impl NodeProbe {
             cx.record(Some(place), Event::ProbeRejected { reply });
         }
         self.failures_in_a_row += 1;
-        let (failures, restarts) = (self.failures_in_a_row, self.failures_in_a_row >= probe.failures);
+        let failures = self.failures_in_a_row;
+        let restarts = self.failures_in_a_row >= probe.failures;
         cx.record(Some(place), Event::ProbeFailed { failures, answered: reply.is_some(), restarts });
         if !restarts {
             return (pause, ProbeStep::Ask);

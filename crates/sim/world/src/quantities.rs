@@ -36,6 +36,7 @@ pub(crate) fn duration_sampler(spec: &scenario::Distribution) -> DurationSampler
 
 /// Converts a ratio to parts per million, rounded to the nearest integer.
 pub(crate) fn per_million(ratio: Ratio) -> u32 {
-    let (above, below) = (u64::from(ratio.numerator), u64::from(ratio.denominator));
+    let above = u64::from(ratio.numerator);
+    let below = u64::from(ratio.denominator);
     ((above * 1_000_000 + below / 2) / below) as u32
 }

@@ -162,7 +162,8 @@ fn only_the_model_process_calls_a_node() {
 
 #[test]
 fn the_world_has_few_methods() {
-    let (mut count, mut is_in_world) = (0, false);
+    let mut count = 0;
+    let mut is_in_world = false;
     for line in read_source_lines() {
         if line.code.starts_with("impl") {
             is_in_world = line.contains_word("World");

@@ -32,7 +32,9 @@ fn redirect_imports() -> Option<()> {
     };
     ORIGINAL.set(original).ok()?;
     for import in imports()?.iter().filter(|it| it.load(Ordering::Relaxed) == original as *mut c_void) {
-        let (place, size, mut protection) = (import.as_ptr().cast(), size_of::<Import>(), 0);
+        let place = import.as_ptr().cast();
+        let size = size_of::<Import>();
+        let mut protection = 0;
         // SAFETY: the page holds data and stays readable. Other threads call either function, and both are valid.
         unsafe {
             if VirtualProtect(place, size, PAGE_READWRITE, &mut protection) != 0 {

@@ -61,7 +61,8 @@ fn the_configured_connection_timeout_applies() -> Result {
         sim.cluster().partition(&["n1"])?;
         sim.block_on("app", async {
             for (limit, expected) in [(Some(ms(30)), 30), (Some(ms(1_100)), 1_100), (None, 1_500)] {
-                let (start, config) = (elapsed(), AsyncConnectionConfig::new().set_connection_timeout(limit));
+                let start = elapsed();
+                let config = AsyncConnectionConfig::new().set_connection_timeout(limit);
                 _ = timeout(ms(1_500), node_with("redis://n1", config)).await;
                 assert_eq!(elapsed() - start, ms(expected));
             }
@@ -89,7 +90,8 @@ fn a_dropped_connection_stops_its_blocking_command() -> Result {
 fn the_lost_writes_of_a_host_are_known_with_the_reply_to_wait() -> Result {
     Test::new(Simulation::builder().setting("cluster-node-timeout", "1s")).cases(1).check(|sim| {
         sim.block_on("app", async {
-            let (mut redis, mut master) = (cluster().await?, node("redis://n1").await?);
+            let mut redis = cluster().await?;
+            let mut master = node("redis://n1").await?;
             with_cluster(|cluster| cluster.partition(&["n1", "app"]))?;
             for _ in 0..50 {
                 cmd("INCR").arg("{b}n").exec_async(&mut redis).await?;

@@ -37,7 +37,8 @@ fn timers_and_channels_follow_virtual_time() -> Result {
 fn a_write_waits_for_a_paused_node_and_a_long_reply_for_its_reader() -> Result {
     calm().check(|sim| {
         sim.block_on("app", async {
-            let (mut stream, mut value) = (TcpStream::connect("n1", 6379).await?, vec![b'x'; 6_000_000]);
+            let mut stream = TcpStream::connect("n1", 6379).await?;
+            let mut value = vec![b'x'; 6_000_000];
             with_cluster(|cluster| cluster.pause("n1"))?;
             tokio::spawn(async {
                 sleep(ms(300)).await;
@@ -66,7 +67,8 @@ fn check_ticks(
         let ticks = Rc::new(RefCell::new(Vec::new()));
         let log = Rc::clone(&ticks);
         sim.background_host("app", async move || {
-            let (log, start) = (Rc::clone(&log), Instant::now());
+            let log = Rc::clone(&log);
+            let start = Instant::now();
             tokio::task::spawn_local(async move {
                 loop {
                     sleep(ms(100)).await;
@@ -106,7 +108,8 @@ fn a_slow_host_handles_its_timers_late() -> Result {
 fn a_stream_carries_bytes_and_reports_its_end() -> Result {
     calm().check(|sim| {
         sim.block_on("app", async {
-            let (mut stream, mut replies) = (TcpStream::connect("n1", 6379).await?, String::new());
+            let mut stream = TcpStream::connect("n1", 6379).await?;
+            let mut replies = String::new();
             stream.write_all(b"*1\r\n$4\r\nPI").await?;
             sleep(ms(5)).await;
             stream.write_all(b"NG\r\nQUIT\r\n").await?;

@@ -100,7 +100,8 @@ fn a_program_with_shared_state_is_woken_from_outside_and_its_fork_warns() {
         let (passed, output) = run_self("fork");
         return assert!(passed && output.matches("replays the program \"waiter\"").count() == 1, "{output}");
     }
-    let (mut cluster, signal) = (cluster(), Arc::new(Notify::new()));
+    let mut cluster = cluster();
+    let signal = Arc::new(Notify::new());
     let shared = Arc::clone(&signal);
     let failure = cluster.run_async("waiter", ms(50), move |_| Arc::clone(&shared).notified_owned());
     let saved = std::fs::read_to_string(failure.expect_err("it waits").file.expect("it is saved"));

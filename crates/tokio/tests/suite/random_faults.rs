@@ -80,7 +80,8 @@ fn faults_outlast_the_default_node_timeout_and_a_node_may_never_return() {
 fn after_the_faults_tcp_has_caught_up_and_no_write_triggers_another() -> Result {
     quick_failovers().cases(12).host_faults(&["app"], &[HostFault::Isolate], 2..=3).check(|sim| {
         sim.block_on("app", async {
-            let (mut redis, write) = (cluster().await?, cmd("INCR").arg("b").clone());
+            let mut redis = cluster().await?;
+            let write = cmd("INCR").arg("b").clone();
             while !faults_are_over() {
                 _ = timeout(ms(50), write.exec_async(&mut redis)).await;
                 sleep(ms(1_000)).await;

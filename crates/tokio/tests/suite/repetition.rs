@@ -31,7 +31,8 @@ async fn toss() -> u64 {
 
 /// A line for the cases of each seed.
 fn fingerprints(seeds: impl Iterator<Item = u64>) -> BTreeSet<String> {
-    let (hosts, mut lines) = (["alice", "bob"], BTreeSet::new());
+    let hosts = ["alice", "bob"];
+    let mut lines = BTreeSet::new();
     for seed in seeds {
         let test = Test::new(Simulation::builder().setting("cluster-node-timeout", "1s")).seed(seed).cases(1);
         let result =
@@ -58,7 +59,8 @@ fn compare_processes(count: u64) {
             }
         });
     }
-    let (here, (passed, output)) = (fingerprints(0..count), run_self("twin"));
+    let here = fingerprints(0..count);
+    let (passed, output) = run_self("twin");
     let differing = Vec::from_iter(here.iter().filter(|line| !output.contains(*line)));
     assert!(passed && here.len() as u64 >= count && differing.is_empty(), "{differing:?}\n{output}");
 }
@@ -77,7 +79,8 @@ fn two_hundred_cases_repeat() {
 
 #[test]
 fn entropy_is_seeded_only_on_the_thread_of_the_simulation() -> Result {
-    let (mut inside, mut outside) = (BTreeSet::new(), BTreeSet::new());
+    let mut inside = BTreeSet::new();
+    let mut outside = BTreeSet::new();
     calm().cases(3).check(|sim| {
         inside.insert(sim.block_on("app", async { Ok(random()) })?);
         outside.extend(thread::scope(|scope| scope.spawn(random).join()));

@@ -65,7 +65,8 @@ pub(crate) fn calls(sender: &Application) -> impl Iterator<Item = Call<'_>> {
 
 /// The kinds of a host in the order of their first request, each with the calls that have run.
 pub(crate) fn group<'a>(application: &'a Application, secrets: &Secrets) -> Vec<(Kind, Vec<Call<'a>>)> {
-    let (mut kinds, mut indexes) = (Vec::new(), BTreeMap::new());
+    let mut kinds = Vec::new();
+    let mut indexes = BTreeMap::new();
     for call in calls(application).filter(Call::has_result) {
         let Some(kind) = call.kind(secrets) else { continue };
         let index = *indexes.entry(kind).or_insert_with_key(|kind: &Kind| {

@@ -24,7 +24,8 @@ fn masked(text: &str, mask: char) -> String {
     let letters = Vec::from_iter(text.chars());
     let is_unreadable = |it: &char| it.is_control() || *it == char::REPLACEMENT_CHARACTER;
     let is_in_word = |it: &char| it.is_alphanumeric() || is_unreadable(it);
-    let (mut pattern, mut after_mask) = (String::new(), None);
+    let mut pattern = String::new();
+    let mut after_mask = None;
     for word in letters.chunk_by(|one, next| is_in_word(one) && is_in_word(next)) {
         let continues_mask = after_mask.filter(|at: &usize| matches!(&pattern[*at..], "-" | "." | "_"));
         let is_hex = word.iter().all(char::is_ascii_hexdigit)

@@ -114,7 +114,8 @@ impl Adapter {
         let kept = Arc::clone(&error_lines);
         in_thread(move || pass_lines(pipes.output, &sender));
         in_thread(move || keep_last_lines(pipes.errors, &kept));
-        let (input, unanswered) = (Box::new(pipes.input), BTreeMap::new());
+        let input = Box::new(pipes.input);
+        let unanswered = BTreeMap::new();
         let mut adapter = Adapter {
             process,
             input,
@@ -292,7 +293,8 @@ impl Greeting {
             Value::Null => Ok(default),
             value => value.as_bool().ok_or(format!("\"{name}\" must be true or false")),
         };
-        let (client, version) = (required("client")?, required("version")?);
+        let client = required("client")?;
+        let version = required("version")?;
         let names = fields["workloads"].as_array().filter(|names| !names.is_empty());
         let names = names.ok_or("a greeting needs a list of \"workloads\"")?;
         let workloads = names.iter().map(|name| Workload::named(name.as_str().unwrap_or_default()));
@@ -394,7 +396,8 @@ mod tests {
 
     #[test]
     fn a_long_stack_does_not_push_out_the_cause_of_a_panic() {
-        let (text, kept) = (format!("log\npanic: nil map\n{}end\n", "frame\n".repeat(50)), Mutex::default());
+        let text = format!("log\npanic: nil map\n{}end\n", "frame\n".repeat(50));
+        let kept = Mutex::default();
         keep_last_lines(text.as_bytes(), &kept);
         let kept = kept.into_inner().expect("no panic");
         assert_eq!(kept.len(), KEPT_ERROR_LINES);
@@ -405,9 +408,10 @@ mod tests {
     fn a_sanitizers_legend_does_not_push_out_its_report_but_later_reports_push_out_old_warnings() {
         let report =
             ["==7==ERROR: AddressSanitizer: heap-use-after-free", "SUMMARY: AddressSanitizer: a.c:3 in f"];
-        let (warnings, other) = ("a.c:1: runtime error: overflow\n".repeat(50), "other\n".repeat(50));
-        let (text, kept) =
-            (format!("{warnings}{}\n{other}{}\n{other}", report[0], report[1]), Mutex::default());
+        let warnings = "a.c:1: runtime error: overflow\n".repeat(50);
+        let other = "other\n".repeat(50);
+        let text = format!("{warnings}{}\n{other}{}\n{other}", report[0], report[1]);
+        let kept = Mutex::default();
         keep_last_lines(text.as_bytes(), &kept);
         let kept = kept.into_inner().expect("no panic");
         assert_eq!([&kept[KEPT_CAUSES - 2], &kept[KEPT_CAUSES - 1]], report);

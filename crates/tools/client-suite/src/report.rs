@@ -85,7 +85,8 @@ impl Report<'_> {
     /// A check for each test. An expected failure is skipped.
     pub fn checks(&self) -> Vec<checks::Check> {
         let check = |result: &TestResult| {
-            let (outcome, summary) = (result.outcome(), summary(result));
+            let outcome = result.outcome();
+            let summary = summary(result);
             let traceback = result.failures().next().map(|it| it.traceback.clone()).unwrap_or_default();
             let details =
                 [story(result, false), traceback, vec![(self.command)(&result.test)]].concat().join("\n");

@@ -92,7 +92,8 @@ impl Suite<'_> {
     pub fn run(&self) -> Result<Results, SuiteError> {
         let (adapter, greeting) = Adapter::start(self.command, self.stop)?;
         let tests = self.selection.tests(&greeting, &self.expected).map_err(SuiteError::Selection)?;
-        let (unreported, chosen) = (lacking_baselines(&tests, &self.expected), tests.len());
+        let unreported = lacking_baselines(&tests, &self.expected);
+        let chosen = tests.len();
         let conditions = Conditions {
             scenario: self.scenario,
             open: self.open,
@@ -243,7 +244,8 @@ impl Run<'_> {
         unfit: &[Workload],
         jobs: usize,
     ) -> Result<Vec<TestResult>, AdapterError> {
-        let (next, results) = (AtomicUsize::new(0), Mutex::new(Vec::new()));
+        let next = AtomicUsize::new(0);
+        let results = Mutex::new(Vec::new());
         let work = || loop {
             let index = next.fetch_add(1, Ordering::Relaxed);
             let Some((test, seed)) = tests.get(index) else { return };

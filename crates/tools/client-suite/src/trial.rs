@@ -110,8 +110,11 @@ pub(crate) fn run(
     trial.session.adapter.last_messages = std::mem::take(&mut trial.session.traffic.messages);
     let is_before_fault = test.is_baseline() || !trial.session.has_met_fault;
     let is_over = place.is_left() && trial.session.adapter.is_idle();
-    let (has_answered, left_open, mut log) = (trial.session.has_answered, trial.left_open, trial.session.log);
-    let (is_whole, mut obstacle) = (ending.is_ok(), None);
+    let has_answered = trial.session.has_answered;
+    let left_open = trial.left_open;
+    let mut log = trial.session.log;
+    let is_whole = ending.is_ok();
+    let mut obstacle = None;
     let error_lines = match &ending {
         Err(Stop::Adapter(error)) => error.last_words.clone(),
         _ => process.take_error_lines(),
@@ -314,7 +317,9 @@ impl Trial<'_> {
             was_idle,
             only_tag: (step.symptom == Symptom::Idle).then_some(self.target),
         });
-        let (start, load, requests) = (Instant::now(), self.load(), self.session.traffic.requests);
+        let start = Instant::now();
+        let load = self.load();
+        let requests = self.session.traffic.requests;
         self.session.log.tell(step.says.clone());
         self.session.give(&step.orders)?;
         if was_idle {
@@ -393,7 +398,8 @@ impl Trial<'_> {
     }
 
     fn await_recovery(&mut self, step: &Step) -> Result<(), Stop> {
-        let (subscribes, limit) = (self.test.workload.subscribes(), self.conditions.limit);
+        let subscribes = self.test.workload.subscribes();
+        let limit = self.conditions.limit;
         let recovery = Recovery::after(step.symptom, self.test.workload);
         if recovery == Recovery::NotJudged {
             let text = "  the subscriber is not judged yet: nothing tells it that its node is out of date";
@@ -402,14 +408,16 @@ impl Trial<'_> {
         if self.is_deaf || recovery == Recovery::NotJudged {
             return Ok(());
         }
-        let (start, is_optional) = (self.session.log.now(), recovery == Recovery::Optional);
+        let start = self.session.log.now();
+        let is_optional = recovery == Recovery::Optional;
         let before = self.load();
         let patience = if is_optional { limit / 3 } else { limit };
         let trouble = match self.client.await_start(&mut self.session, patience)? {
             None => self.trouble_within(patience.saturating_sub(self.session.log.now() - start))?,
             trouble => trouble,
         };
-        let (check, time) = (self.main_check(), self.session.log.now() - start);
+        let check = self.main_check();
+        let time = self.session.log.now() - start;
         let has_old_map = self.load().since(&before).suggests_old_map();
         let log = &mut self.session.log;
         if let Some(trouble) = trouble {
@@ -430,7 +438,8 @@ impl Trial<'_> {
 
     /// Keeps a fault for a while, and then looks whether the other shards can still be used.
     fn endure(&mut self, step: &Step, spared: &[&str]) -> Result<(), Stop> {
-        let (load, requests) = (self.load(), self.session.traffic.requests);
+        let load = self.load();
+        let requests = self.session.traffic.requests;
         let (time, storm_time) = fault_times(step.symptom, self.session.traffic.timeout());
         self.session.pass(time)?;
         if self.load().since(&load).is_rising(self.session.traffic.requests - requests) {

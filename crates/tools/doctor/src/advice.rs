@@ -156,7 +156,8 @@ impl Adviser<'_> {
 
     /// The read-only commands that show whether a repair destroys data, or rests on a wrong assumption.
     fn checks(self, repair: &Repair) -> Vec<Instruction> {
-        let (state, commands) = (self.0, Commands(self.0));
+        let state = self.0;
+        let commands = Commands(self.0);
         let owned = repair.losses.iter().filter(|loss| !loss.is_of_unowned_slots());
         let copies: BTreeSet<usize> = owned.flat_map(|loss| loss.copies.iter().copied()).gather();
         let (running, mut missing): (Vec<usize>, Vec<usize>) =
@@ -255,7 +256,8 @@ impl Adviser<'_> {
     }
 
     fn result(self, repair: &Repair) -> String {
-        let (state, end) = (self.0, &repair.end);
+        let state = self.0;
+        let end = &repair.end;
         let names = |nodes: &BTreeSet<usize>| state.names(&nodes.iter().copied().collect::<Vec<_>>());
         let mut parts = vec![match end.unserved {
             0 => "all slots are served".to_owned(),
@@ -313,7 +315,8 @@ impl Adviser<'_> {
                 || repair.end.without_replica.contains(&node)
                 || promoted(repair).any(|it| it == node)
         };
-        let (mut refusing, mut counting) = (Vec::new(), Vec::new());
+        let mut refusing = Vec::new();
+        let mut counting = Vec::new();
         for (node, info) in
             (0..state.nodes.len()).filter(|it| is_master(*it)).filter_map(|it| Some((it, state.info(it)?)))
         {
@@ -336,7 +339,8 @@ impl Adviser<'_> {
 
     /// Advice for a handshake that does not end. The other side is unknown, so nothing can be simulated.
     pub(crate) fn for_handshakes(self) -> Vec<Instruction> {
-        let (commands, entry) = (Commands(self.0), self.0.entry_node().unwrap_or(0));
+        let commands = Commands(self.0);
+        let entry = self.0.entry_node().unwrap_or(0);
         let call =
             |command: &str| commands.manager(&format!("call {} {command}", commands.host_and_port(entry)));
         vec![
@@ -357,7 +361,9 @@ impl Adviser<'_> {
 
     /// Advice for a node that knows no other one. Its cluster is unknown, so nothing can be simulated.
     pub(crate) fn for_a_lone_node(self) -> Vec<Instruction> {
-        let (commands, own, name) = (Commands(self.0), Commands(self.0).host_and_port(0), self.0.name(0));
+        let commands = Commands(self.0);
+        let own = Commands(self.0).host_and_port(0);
+        let name = self.0.name(0);
         let mut advice = vec![
             Instruction::with_command(
                 format!("Check first: count the keys of {name}."),

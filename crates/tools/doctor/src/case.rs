@@ -181,7 +181,8 @@ fn replica_options(state: &ClusterState, replica: usize, master: usize) -> Vec<H
     if !state.nodes[replica].runs() {
         return vec![FULL, EMPTY];
     }
-    let (keys, link_down_s) = (state.keys(replica), state.info(replica).and_then(|info| info.link_down_s));
+    let keys = state.keys(replica);
+    let link_down_s = state.info(replica).and_then(|info| info.link_down_s);
     let is_stuck = state.is_takeover_overdue(master) || has_stale_data(state, replica);
     let is_linked = state.info(replica).is_some_and(|info| info.is_link_up == Some(true));
     let fits = |hidden: &Hidden| {

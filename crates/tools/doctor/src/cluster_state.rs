@@ -183,10 +183,13 @@ impl ClusterState {
         let checks = all.iter().rfind(|view| view.source == Source::Check);
         let open_slots = open_slots(&nodes, views.iter().chain(checks));
         let reports_disagreement = checks.is_some_and(|check| check.reports_disagreement);
-        let (mut indexes, mut replicas) = (BTreeMap::new(), LiteMap::<NodeId, Vec<usize>>::new());
+        let mut indexes = BTreeMap::new();
+        let mut replicas = LiteMap::<NodeId, Vec<usize>>::new();
         for (index, node) in nodes.iter().enumerate() {
             indexes.entry(node.id).or_insert(index);
-            if let Some(master) = node.master.filter(|_| node.runs()) {
+            if let Some(master) = node.master
+                && node.runs()
+            {
                 replicas.entry(master).or_default().push(index);
             }
         }
@@ -323,7 +326,8 @@ impl ClusterState {
     /// A running member to which commands about the whole cluster go: a master that gave a view, if there is one.
     pub(crate) fn entry_node(&self) -> Option<usize> {
         let rank = |node: &&usize| {
-            let (known, lines) = (&self.nodes[**node], self.view_of(**node).map(|view| view.nodes.len()));
+            let known = &self.nodes[**node];
+            let lines = self.view_of(**node).map(|view| view.nodes.len());
             (!known.has_address(), lines == Some(1), known.slots.is_empty(), lines.is_none())
         };
         self.links.groups.first()?.iter().min_by_key(rank).copied()

@@ -84,7 +84,8 @@ fn grouped(pairs: &[(usize, usize)]) -> LiteMap<usize, Vec<usize>> {
 fn missing_nodes(state: &ClusterState) -> Vec<String> {
     let spares = state.select(|it| it.runs() && !it.is_replica && it.slots.is_empty() && !it.is_outside);
     let spares: Vec<String> = spares.into_iter().map(|spare| state.name(spare).to_owned()).collect();
-    let (shard, is_partial) = (shard_of_spares(state).filter(|_| !spares.is_empty()), state.is_partial());
+    let shard = shard_of_spares(state).filter(|_| !spares.is_empty());
+    let is_partial = state.is_partial();
     let sentence = |node: usize| match missing_node(state, node, is_partial) {
         text if shard == Some(node) => {
             format!("{text}. {} may have been its replica, and have its keys", joined(&spares, "or"))
@@ -95,7 +96,8 @@ fn missing_nodes(state: &ClusterState) -> Vec<String> {
 }
 
 fn missing_node(state: &ClusterState, index: usize, is_partial: bool) -> String {
-    let (node, name) = (&state.nodes[index], state.name(index));
+    let node = &state.nodes[index];
+    let name = state.name(index);
     let since = node.silent_for.map(|span| format!(" for about {}", about(span))).unwrap_or_default();
     let fact = match (node.status, node.successor) {
         _ if !node.is_listed => {
@@ -153,7 +155,9 @@ fn copies(state: &ClusterState, replicas: &[usize]) -> String {
 
 /// Only masters with slots vote, and a majority of them is needed.
 fn majority(state: &ClusterState) -> Option<String> {
-    let (votes, voters, needed) = (state.votes(), state.masters().len(), state.quorum());
+    let votes = state.votes();
+    let voters = state.masters().len();
+    let needed = state.quorum();
     (voters > 0 && votes < needed).then(|| {
         format!("no replica can be elected: that takes {needed} of the {voters} masters, and only {votes} are in contact")
     })
@@ -255,7 +259,8 @@ fn rivals(state: &ClusterState) -> Vec<String> {
     let sentence = |rivals: &Rivals| {
         let writes = if rivals.both_take_writes(state) { ", and both take writes" } else { "" };
         let winner = rivals.winner(state).map(|node| format!("; {} has the newer epoch", state.name(node)));
-        let (names, slots) = (state.names(&rivals.nodes), slots_text(&rivals.slots));
+        let names = state.names(&rivals.nodes);
+        let slots = slots_text(&rivals.slots);
         format!("{names} both claim {slots}{writes}{}", winner.unwrap_or_default())
     };
     state.rivals.iter().filter(|_| !state.links.is_whole()).map(sentence).collect()
@@ -265,7 +270,8 @@ fn stray_keys(state: &ClusterState) -> Vec<String> {
     let placed =
         state.stray_keys.iter().map(|stray| (stray, stray.slots())).filter(|(_, slots)| !slots.is_empty());
     let sentence = |(stray, slots): (&StrayKeys, SlotSet)| {
-        let (name, keys) = (state.name(stray.node), counted(stray.keys_in(&slots) as usize, "key"));
+        let name = state.name(stray.node);
+        let keys = counted(stray.keys_in(&slots) as usize, "key");
         format!(
             "{name} has {keys} in {}, which it does not own: no client can reach them",
             slots_text(&slots)
@@ -286,7 +292,8 @@ fn open_slots(state: &ClusterState) -> Vec<String> {
     let with_mark = |is_source: bool| -> SlotSet {
         state.open_slots.iter().filter(|mark| mark.is_source == is_source).map(|mark| mark.slot).collect()
     };
-    let (importing, migrating) = (with_mark(false), with_mark(true));
+    let importing = with_mark(false);
+    let migrating = with_mark(true);
     let sentence = |((source, target), slots): ((NodeId, NodeId), SlotSet)| {
         let marked = |is_source: bool| slots.overlaps(if is_source { &migrating } else { &importing });
         // A check names only the nodes that have a mark.
@@ -295,7 +302,8 @@ fn open_slots(state: &ClusterState) -> Vec<String> {
             false => format!(" {word} {}", state.name_of(id)),
         };
         let is = agreeing(slots.len().into(), "is", "are");
-        let (from, to) = (end("from", source, true), end("to", target, false));
+        let from = end("from", source, true);
+        let to = end("to", target, false);
         if !marked(true)
             && !is_check
             && state.index_of(source).is_some_and(|it| state.nodes[it].view.is_some())
@@ -326,7 +334,8 @@ fn open_slots(state: &ClusterState) -> Vec<String> {
 /// Running replicas that follow no master with slots.
 fn replicas(state: &ClusterState) -> Vec<String> {
     let sentence = |index: usize| {
-        let (name, id) = (state.name(index), state.nodes[index].master);
+        let name = state.name(index);
+        let id = state.nodes[index].master;
         match id.map(|id| (state.name_of(id), state.index_of(id).map(|master| &state.nodes[master]))) {
             None => Some(format!("{name} is a replica, but its master is unknown")),
             Some((master, None))

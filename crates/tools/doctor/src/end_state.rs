@@ -114,7 +114,8 @@ pub(crate) fn fates(
 ) -> Vec<Fate> {
     let entry = state.entry_node().and_then(|node| world.node(Place(node as u32)));
     let fate = |sample: &Sample| {
-        let (key, slot) = (sample.key(), sample.slot());
+        let key = sample.key();
+        let slot = sample.slot();
         let runs = |node: usize| world.node(Place(node as u32)).is_some();
         let has_key = |node: usize| match sample.is_in_other_database {
             true => other_keys.contains(&(node, key.clone())),

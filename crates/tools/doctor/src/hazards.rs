@@ -72,7 +72,8 @@ pub(crate) fn overruled_masters(state: &ClusterState, steps: &[Step]) -> Vec<usi
 
 /// The facts that the input lacks, and without which nobody can promise that these steps lose no key.
 pub(crate) fn missing_facts(state: &ClusterState, steps: &[Step]) -> Vec<String> {
-    let (mut receivers, mut followers) = (Vec::new(), Vec::new());
+    let mut receivers = Vec::new();
+    let mut followers = Vec::new();
     for step in steps {
         match step {
             Step::Drain { target: to, .. } | Step::Return { owner: to, .. } => receivers.push(*to),
@@ -144,7 +145,10 @@ fn revived_keys(state: &ClusterState, step: &Step) -> Option<String> {
 
 /// The loss of a master that is backed up comes from the simulation.
 fn dropped_copy(state: &ClusterState, node: usize) -> Option<String> {
-    let keys = state.keys(node).filter(|_| state.nodes[node].is_replica)?;
+    let keys = state.keys(node)?;
+    if !state.nodes[node].is_replica {
+        return None;
+    }
     let master = state.nodes[node].master.and_then(|id| state.index_of(id));
     let is_of_shard = state.info(node).and_then(|info| info.foreign_keys()).is_none_or(|(keys, _)| keys == 0);
     let slots =
@@ -174,7 +178,8 @@ fn eviction_by_move(state: &ClusterState, from: usize, to: usize) -> Option<Stri
 
 /// A replica ignores its `maxmemory` until it is promoted.
 fn eviction_by_promotion(state: &ClusterState, heir: usize) -> Option<String> {
-    let (name, info) = (state.name(heir), state.info(heir)?);
+    let name = state.name(heir);
+    let info = state.info(heir)?;
     let memory = Memory::of(info).filter(|memory| memory.may_evict)?;
     match info.number("evicted_keys").filter(|keys| *keys > 0 && info.setting("replica-ignore-maxmemory") == Some("no")) {
         Some(keys) => Some(format!("any keys on {name} may be lost: it has evicted {}", counted(keys as usize, "key"))),

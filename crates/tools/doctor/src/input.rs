@@ -96,7 +96,8 @@ impl Input {
     pub fn add(&mut self, name: &str, text: &str) -> Result<(), PasteError> {
         let mut lines = text::lines(text, MOST_LINES).ok_or(PasteError::TooManyLines)?;
         self.short_ids.extend(short_ids::complete(&mut lines, &self.ids));
-        let (before, mut first_silence) = (self.views.len(), None);
+        let before = self.views.len();
+        let mut first_silence = None;
         for section in collected::sections(&mut lines) {
             let views = read_views(section.lines)?;
             let is_collected = section.is_collected();
@@ -118,7 +119,9 @@ impl Input {
             if self.viewers.len() > MOST_TABLES {
                 return Err(PasteError::TooManyTables);
             }
-            if let Some(address) = section.address.clone().filter(|_| views.is_empty()) {
+            if let Some(address) = section.address.clone()
+                && views.is_empty()
+            {
                 self.silences.insert(address, section.silence());
             }
             let asked_at = section.address.filter(|_| views.len() == 1);

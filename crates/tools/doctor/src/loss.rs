@@ -193,7 +193,8 @@ impl Loss {
             (self.fate.heirs.contains(&master) || others.is_empty()).then(|| "saved to disk".to_owned());
         let sent = (!others.is_empty()).then(|| format!("sent to {}", joined(&others, "or")));
         let ways: Vec<String> = saved.into_iter().chain(sent).collect();
-        let (name, slots) = (state.name(master), slots_text(&self.slots));
+        let name = state.name(master);
+        let slots = slots_text(&self.slots);
         let verb = if self.is_certain { "are" } else { "may be" };
         let amount = match self.laggards(state, master)[..] {
             [laggard, ..] => format!(
@@ -212,7 +213,8 @@ impl Loss {
     }
 
     fn writes_since_split(&self, state: &ClusterState, master: usize, rival: usize) -> String {
-        let (name, other) = (state.name(master), state.name(rival));
+        let name = state.name(master);
+        let other = state.name(rival);
         let counts = state
             .keys(master)
             .zip(state.keys(rival))

@@ -111,7 +111,8 @@ struct Planner<'a> {
 
 impl<'a> Planner<'a> {
     fn new(state: &'a ClusterState, strategy: Strategy) -> Planner<'a> {
-        let (mut heirs, mut started) = (BTreeMap::new(), Vec::new());
+        let mut heirs = BTreeMap::new();
+        let mut started = Vec::new();
         for index in state.select(|node| !node.runs()) {
             let node = &state.nodes[index];
             // If the whole shard is down, only a replica may have its data.
@@ -134,7 +135,9 @@ impl<'a> Planner<'a> {
             heirs.extend(heir.filter(|_| promotes || is_forgotten).map(|heir| (index, heir)));
             started.extend((starts && can_return && !(is_forgotten && heir.is_some())).then_some(index));
         }
-        let (steps, spares, replicas) = (Vec::new(), state.spares(), BTreeMap::new());
+        let steps = Vec::new();
+        let spares = state.spares();
+        let replicas = BTreeMap::new();
         Planner { state, steps, heirs, started, spares, replicas, left_slots: SlotSet::empty() }
     }
 
@@ -149,7 +152,8 @@ impl<'a> Planner<'a> {
     }
 
     fn restore_contact(&mut self) {
-        let (links, nodes) = (&self.state.links, &self.state.nodes);
+        let links = &self.state.links;
+        let nodes = &self.state.nodes;
         for (&master, &replica) in &self.heirs {
             if nodes[master].status == Status::Replaced && !nodes[replica].runs() {
                 self.steps.push(Step::BlockOldAddress { replica, master });
@@ -227,7 +231,8 @@ impl<'a> Planner<'a> {
         let vacant: Vec<SlotSet> =
             abandoned.map(|it| state.nodes[*it].slots.clone()).filter(|it| !it.is_empty()).collect();
         vacant.iter().for_each(|slots| self.give_away(slots));
-        let (gaps, holder) = (state.gaps(), |gap: &SlotSet| Some((state.likely_holder(gap)?, gap.clone())));
+        let gaps = state.gaps();
+        let holder = |gap: &SlotSet| Some((state.likely_holder(gap)?, gap.clone()));
         let is_by_hand = (state.may_hide_keys() || !state.stray_keys.is_empty()) && gaps.len() <= MOST_RANGES;
         match gaps.iter().map(holder).collect::<Option<Vec<_>>>().filter(|_| is_by_hand) {
             Some(shares) => self.push_if_any(shares, Step::AddSlots),
@@ -372,7 +377,8 @@ impl<'a> Planner<'a> {
         for disagreement in disagreements(state).into_iter().filter(|_| means.assigns) {
             let owner = disagreement.likely_owner(state).filter(|owner| state.nodes[*owner].runs());
             let Some(owner) = owner else { continue };
-            let (dissenters, slots) = (disagreement.dissenters(state.nodes[owner].id), &disagreement.slots);
+            let dissenters = disagreement.dissenters(state.nodes[owner].id);
+            let slots = &disagreement.slots;
             // An owner that claims its slots corrects the others by gossip, unless they hold a newer claim.
             if disagreement.opinions.get(&None).is_some_and(|nodes| nodes.contains(&owner)) {
                 self.steps.push(Step::AddSlots(vec![(owner, slots.clone())]));
@@ -443,7 +449,8 @@ fn dropped_slots(state: &ClusterState) -> Vec<(usize, SlotSet)> {
 /// The running replica that is known to have the most data, or else the first one.
 fn best_replica(state: &ClusterState, master: usize) -> Option<usize> {
     let data = |replica: &usize| {
-        let (keys, offset) = (state.keys(*replica), state.info(*replica).and_then(|info| info.offset));
+        let keys = state.keys(*replica);
+        let offset = state.info(*replica).and_then(|info| info.offset);
         (keys != Some(0), keys.is_some(), offset, keys, !state.nodes[*replica].never_fails_over)
     };
     state.running_replicas(master).into_iter().rev().max_by_key(data)

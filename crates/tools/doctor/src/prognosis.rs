@@ -29,14 +29,16 @@ pub(crate) fn prognosis(state: &ClusterState, untreated: &[(Case, Outcome)]) -> 
     let if_down = course(state, &of(false));
     if silent.is_empty() {
         let lost = lost_in_one_view(state);
-        let (names, is) = (state.names(&lost), agreeing(lost.len(), "is", "are"));
+        let names = state.names(&lost);
+        let is = agreeing(lost.len(), "is", "are");
         return if lost.is_empty() {
             if_down
         } else {
             vec![format!("if {names} {is} down: {}", if_down.join("; "))]
         };
     }
-    let (is, runs) = (agreeing(silent.len(), "is", "are"), agreeing(silent.len(), "runs", "run"));
+    let is = agreeing(silent.len(), "is", "are");
+    let runs = agreeing(silent.len(), "runs", "run");
     let if_running = match is_only_a_link_in_doubt(state) {
         true => format!(
             "if {names} {runs}, and the other nodes can reach each other: {}",
@@ -89,7 +91,8 @@ fn course(state: &ClusterState, outcomes: &[&Outcome]) -> Vec<String> {
 
 /// Whether a replica replaces this master; `None` if the question does not arise.
 fn failover(state: &ClusterState, master: usize, outcomes: &[&Outcome]) -> Option<String> {
-    let (name, replicas) = (state.name(master), state.running_replicas(master));
+    let name = state.name(master);
+    let replicas = state.running_replicas(master);
     let winner =
         |outcome: &&Outcome| outcome.promotions.iter().find(|(node, _)| replicas.contains(node)).copied();
     let winners: Vec<_> = outcomes.iter().filter_map(winner).collect();
@@ -100,7 +103,8 @@ fn failover(state: &ClusterState, master: usize, outcomes: &[&Outcome]) -> Optio
         });
     };
     let who: BTreeSet<String> = winners.iter().map(|(node, _)| state.name(*node).to_owned()).gather();
-    let (who, latest) = (joined(&Vec::from_iter(who), "or"), about(latest));
+    let who = joined(&Vec::from_iter(who), "or");
+    let latest = about(latest);
     Some(match winners.len() == outcomes.len() {
         true => format!("{who} takes over from {name} within about {latest}"),
         false => format!(
@@ -111,7 +115,8 @@ fn failover(state: &ClusterState, master: usize, outcomes: &[&Outcome]) -> Optio
 }
 
 fn obstacle(state: &ClusterState, master: usize, replicas: &[usize]) -> String {
-    let (names, name) = (state.names(replicas), state.name(master));
+    let names = state.names(replicas);
+    let name = state.name(master);
     let has = agreeing(replicas.len(), "has", "have");
     if !state.nodes[master].is_known_to_voters {
         format!("masters that do not know {name} do not vote for its replicas")
@@ -135,7 +140,8 @@ fn obstacle(state: &ClusterState, master: usize, replicas: &[usize]) -> String {
 
 fn service(state: &ClusterState, outcomes: &[&Outcome]) -> String {
     let unserved = || outcomes.iter().map(|outcome| outcome.end.unserved);
-    let (best, worst) = (unserved().min().unwrap_or(0), unserved().max().unwrap_or(0));
+    let best = unserved().min().unwrap_or(0);
+    let worst = unserved().max().unwrap_or(0);
     let needs_all =
         state.views.iter().all(|view| view.info.setting("cluster-require-full-coverage").is_none())
             && state.votes() >= state.quorum()

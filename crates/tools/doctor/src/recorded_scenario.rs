@@ -132,7 +132,8 @@ struct Recorder<'a> {
 
 impl Recorder<'_> {
     fn spec(&self, index: usize) -> NodeOverride {
-        let (node, endpoint) = (&self.state.nodes[index], self.endpoints[index]);
+        let node = &self.state.nodes[index];
+        let endpoint = self.endpoints[index];
         let mut settings = self.state.settings(index).to_vec();
         if endpoint.port != DEFAULT_PORT {
             settings.push(("port".to_owned(), endpoint.port.to_string()));
@@ -159,7 +160,8 @@ impl Recorder<'_> {
     fn network_faults(&self) -> Vec<Entry> {
         let state = self.state;
         let target = |node: &usize| Target::Node(state.name(*node).to_owned());
-        let (mut groups, mut cuts) = (state.links.groups.clone(), state.links.broken.clone());
+        let mut groups = state.links.groups.clone();
+        let mut cuts = state.links.broken.clone();
         let silent = state.select(|node| node.status == Status::Silent && self.case.silent_nodes_run);
         if is_only_a_link_in_doubt(state) {
             let viewers = state.select(|node| node.view.is_some() && !node.is_outside);
@@ -213,7 +215,8 @@ impl Recorder<'_> {
 
     /// The view of a node: its own, or else that of a node that hears it, with the node itself as `myself`.
     fn view_of(&self, index: usize) -> RecordedView {
-        let (state, node) = (self.state, &self.state.nodes[index]);
+        let state = self.state;
+        let node = &self.state.nodes[index];
         let mut view = state.view_of(index).cloned().unwrap_or_else(|| self.borrowed_view(node));
         // A replica cannot forget its master.
         let master = node.master.and_then(|id| state.index_of(id)).map(|master| &state.nodes[master]);
@@ -261,7 +264,8 @@ impl Recorder<'_> {
     }
 
     fn mark_open_slots(&self, node: usize, line: &mut SavedNode) {
-        let (state, id) = (self.state, line.id);
+        let state = self.state;
+        let id = line.id;
         let own = state
             .open_slots
             .iter()
@@ -298,11 +302,13 @@ impl Recorder<'_> {
         };
         let master = node.master.map_or("-".to_owned(), |master| master.to_string());
         let link = if view.hears(node) { "connected" } else { "disconnected" };
-        let (address, epoch) = (self.address(node, view), node.config_epoch.0);
+        let address = self.address(node, view);
+        let epoch = node.config_epoch.0;
         let times = format!("{} {}", node.ping_sent, node.pong_received);
         let mut line = format!("{} {address}{shard} {} {master} {times} {epoch} {link}", node.id, node.flags);
         for (first, last) in node.slots.runs() {
-            let (first, last) = (first.number(), last.number());
+            let first = first.number();
+            let last = last.number();
             line += &if first == last { format!(" {first}") } else { format!(" {first}-{last}") };
         }
         line.extend(node.migrating.iter().map(|(slot, to)| format!(" [{}->-{to}]", slot.number())));

@@ -81,7 +81,8 @@ pub(crate) struct Bench<'a> {
 impl<'a> Bench<'a> {
     /// Starts all cases, each with a seed of its own, and watches them without intervention.
     pub(crate) fn new(state: &'a ClusterState, samples: &'a [Sample]) -> Bench<'a> {
-        let (mut starts, mut untreated) = (Vec::new(), Vec::new());
+        let mut starts = Vec::new();
+        let mut untreated = Vec::new();
         for (case, seed) in cases(state).into_iter().zip(1..) {
             let mut trial = Trial::start(state, samples, case.clone(), seed);
             let at_once = trial.clone();
@@ -96,7 +97,8 @@ impl<'a> Bench<'a> {
     /// The repairs, the least destructive first. If none works in every case, those that serve more slots.
     pub(crate) fn repairs(&self) -> Vec<Repair> {
         let strategies = if self.state.is_isolated() { &Strategy::ALL[..1] } else { &Strategy::ALL[..] };
-        let (mut tried, mut repairs): (Vec<Repair>, Vec<Repair>) = (Vec::new(), Vec::new());
+        let mut tried: Vec<Repair> = Vec::new();
+        let mut repairs: Vec<Repair> = Vec::new();
         for strategy in strategies {
             let gentlest = self.gentlest(*strategy, &mut tried);
             let is_new = |repair: &Repair| !repairs.iter().any(|other| other.steps == repair.steps);

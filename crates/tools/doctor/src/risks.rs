@@ -42,7 +42,8 @@ fn without_replica(state: &ClusterState, masters: &[usize]) -> Option<String> {
         masters.iter().copied().filter(|it| state.running_replicas(*it).is_empty()).collect();
     let kind =
         if state.views.iter().any(|view| view.source == Source::Check) { "reachable" } else { "running" };
-    let (has, it) = (agreeing(bare.len(), "has", "have"), agreeing(bare.len(), "it", "one of them"));
+    let has = agreeing(bare.len(), "has", "have");
+    let it = agreeing(bare.len(), "it", "one of them");
     (!bare.is_empty()).then(|| {
         format!("{} {has} no {kind} replica: if {it} fails, no node can take over", state.names(&bare))
     })
@@ -72,7 +73,8 @@ fn shared_hosts(state: &ClusterState, masters: &[usize]) -> Vec<String> {
         hosts.entry(&state.nodes[node].host).or_default().push(node);
     }
     let mut sentences = Vec::new();
-    let (all, quorum) = (state.masters().len(), state.quorum());
+    let all = state.masters().len();
+    let quorum = state.quorum();
     for (host, nodes) in hosts.iter().filter(|_| hosts.len() > 1) {
         let here: Vec<usize> =
             nodes.iter().copied().filter(|node| masters.binary_search(node).is_ok()).collect();
@@ -113,7 +115,10 @@ fn private_address(state: &ClusterState) -> Option<String> {
 
 /// A file is also saved while links are being opened, so this is no proof of a fault.
 fn unanswered_in_file(state: &ClusterState, view: &RecordedView) -> Option<String> {
-    let me = view.me().filter(|_| view.source == Source::File)?;
+    let me = view.me()?;
+    if view.source != Source::File {
+        return None;
+    }
     let waiting = view
         .nodes
         .iter()
@@ -132,7 +137,10 @@ fn loopback(state: &ClusterState) -> Option<String> {
     let is_loopback = |host: &str| host.parse::<IpAddr>().ok().map(|ip| ip.is_loopback());
     let local = state.select(|node| node.runs() && is_loopback(&node.host) == Some(true));
     let has_remote = state.nodes.iter().any(|node| node.runs() && is_loopback(&node.host) == Some(false));
-    let first = local.first().filter(|_| has_remote)?;
+    let first = local.first()?;
+    if !has_remote {
+        return None;
+    }
     Some(format!(
         "{} {} listed as {}: clients on other hosts cannot follow a redirect to that address",
         state.names(&local),

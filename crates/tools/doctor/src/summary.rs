@@ -126,13 +126,15 @@ fn without_overview(state: &ClusterState) -> Option<Service> {
 
 /// Slots have no owner, or their owner does not answer.
 fn without_masters(state: &ClusterState) -> Option<Service> {
-    let (missing, unowned) = (state.missing_masters(), state.unowned_slots());
+    let missing = state.missing_masters();
+    let unowned = state.unowned_slots();
     let slots: SlotSet =
         missing.iter().fold(unowned.clone(), |all, node| all.union(&state.nodes[*node].slots));
     if slots.is_empty() {
         return None;
     }
-    let (names, count) = (state.names(&missing), missing.len());
+    let names = state.names(&missing);
+    let count = missing.len();
     let who = format!(
         "{} {names} {} not answer",
         agreeing(count, "master", "masters"),
@@ -183,7 +185,8 @@ fn without_masters(state: &ClusterState) -> Option<Service> {
 fn divided(state: &ClusterState) -> Option<Service> {
     if let Some(rivals) = state.rivals.iter().find(|it| it.both_take_writes(state) && !state.links.is_whole())
     {
-        let (names, slots) = (state.names(&rivals.nodes), slots_text(&rivals.slots));
+        let names = state.names(&rivals.nodes);
+        let slots = slots_text(&rivals.slots);
         return Some((format!("no, worse: {names} both take writes for {slots}"), None));
     }
     let masters = state.masters();
@@ -191,7 +194,8 @@ fn divided(state: &ClusterState) -> Option<Service> {
     let down = if failing.len() == masters.len() {
         "yes: no master serves its slots".to_owned()
     } else if !failing.is_empty() {
-        let (names, serve) = (state.names(&failing), agreeing(failing.len(), "serves", "serve"));
+        let names = state.names(&failing);
+        let serve = agreeing(failing.len(), "serves", "serve");
         match masters.iter().any(|node| !failing.contains(node) && state.info(*node).is_some()) {
             true => format!("partly: {names} {serve} no requests"),
             false => {

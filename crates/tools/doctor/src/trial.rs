@@ -139,7 +139,8 @@ impl<'a> Trial<'a> {
                 if confirms {
                     self.cover_slots_without_keys();
                 }
-                let (line, typed) = (format!("--cluster {}", posix::command(&words)), ["yes"; 3]);
+                let line = format!("--cluster {}", posix::command(&words));
+                let typed = ["yes"; 3];
                 let typed = if confirms { &typed[..] } else { &[] };
                 self.cluster.cli_typing(&line, typed, MANAGER_LIMIT).expect("the line is quoted");
             }
@@ -172,9 +173,11 @@ impl<'a> Trial<'a> {
 
     /// Sends commands over one connection.
     fn send_all(&mut self, node: usize, commands: Vec<Command>) {
-        let (name, port) = (self.state.name(node).to_owned(), endpoints(self.state)[node].port);
+        let name = self.state.name(node).to_owned();
+        let port = endpoints(self.state)[node].port;
         let program = Program::new(move |shell| {
-            let (name, commands) = (name.clone(), commands.clone());
+            let name = name.clone();
+            let commands = commands.clone();
             Box::pin(async move {
                 let Ok(mut node) = shell.connect(&name, port).await else { return 1 };
                 for command in commands {
@@ -246,7 +249,8 @@ impl<'a> Trial<'a> {
     /// Lets time pass until the cluster is whole, or nothing more is to be expected. Returns the time until it was whole.
     fn settle(&mut self) -> Option<Span> {
         let start = self.cluster.now();
-        let (mut calm_looks, mut whole_after) = (0, None);
+        let mut calm_looks = 0;
+        let mut whole_after = None;
         while self.cluster.now() - start < settling_time(self.state) && calm_looks < CALM_LOOKS {
             self.cluster.run_for(INTERVAL);
             let is_whole = WHOLE.iter().all(|state| self.cluster.holds(*state).is_ok())

@@ -144,7 +144,8 @@ impl Members {
         let Member { protocol, mut disk, history } = *self.get(id);
         let turn = self.protocols.turn(protocol, input);
         let Members { setup, protocols, table } = self;
-        let (before, after) = (protocols.state(protocol), protocols.state(turn.after));
+        let before = protocols.state(protocol);
+        let after = protocols.state(turn.after);
         let (cause, mut is_early) = match input {
             Input::Receive { message, has_queued_output } => {
                 (Some(&protocols.message(message).header), has_queued_output)

@@ -70,7 +70,8 @@ impl Moves {
         if let Some(covered) = &self.known(id).covered {
             return Rc::clone(covered);
         }
-        let (mut covered, mut next) = (vec![(id, Vec::new())], 0);
+        let mut covered = vec![(id, Vec::new())];
+        let mut next = 0;
         while self.merges_silent_steps && next < covered.len() {
             for step in
                 self.own_steps(covered[next].0).iter().filter(|step| step.visible == Visible::default())

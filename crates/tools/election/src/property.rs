@@ -262,7 +262,8 @@ impl<'a> StepCheck<'a> {
     }
 
     fn check_current_epoch(&mut self, state: &ProtocolState) {
-        let (current, own) = (state.node.current_epoch(), state.myself().config_epoch);
+        let current = state.node.current_epoch();
+        let own = state.myself().config_epoch;
         if current < own {
             let text = format!("has the current epoch {current}, below its config epoch {own}");
             self.report(Property::RisingEpochs, None, text);
@@ -273,7 +274,8 @@ impl<'a> StepCheck<'a> {
         self.history.won |= bit(epoch);
         // A win uses up its votes (EL-21).
         let votes = std::mem::take(&mut self.history.supporters).count_ones();
-        let (late, needed) = (u32::from(std::mem::take(&mut self.history.late_votes)), self.setup.majority());
+        let late = u32::from(std::mem::take(&mut self.history.late_votes));
+        let needed = self.setup.majority();
         if votes < needed {
             let text =
                 format!("won epoch {epoch} with {votes} of the {needed} votes that it needs in that epoch");

@@ -101,7 +101,8 @@ impl Protocols {
             files: BTreeMap::new(),
             turns: BTreeMap::new(),
         };
-        let (table, settings) = (FormedTable::from(members), Arc::new(Setup::settings()));
+        let table = FormedTable::from(members);
+        let settings = Arc::new(Setup::settings());
         let first = |me| {
             let config = (Arc::clone(&settings), setup.behaviour);
             let node = Stepwise::formed(&table, me, setup.first_epoch(), config, &mut protocols.registry);

@@ -98,7 +98,8 @@ impl Space {
             Setup::VOTERS.contains(&setup.voters) && Setup::ELECTIONS.contains(&setup.elections);
         assert!(is_supported, "the bounds are not supported: {setup:?}");
         let (members, first_members) = Members::new(setup, reductions.symmetry);
-        let (mut first, running) = (State::default(), first_members.len());
+        let mut first = State::default();
+        let running = first_members.len();
         first.members[..running].copy_from_slice(&first_members);
         let queues = Queues::new(members.protocols.symmetry.len());
         Space { moves: Moves::new(members, reductions.silent_steps), first, queues, running }
@@ -111,14 +112,17 @@ impl Space {
         go_on: &mut dyn FnMut(u64) -> bool,
         visit: &mut dyn FnMut(&State),
     ) -> SearchResult {
-        let (end, counterexamples) = (SearchEnd::Complete, Vec::new());
+        let end = SearchEnd::Complete;
+        let counterexamples = Vec::new();
         let mut result = SearchResult { states: 1, transitions: 0, depth: 0, wins: 0, end, counterexamples };
         let mut visited = VisitedHashes::new();
         visited.insert(self.hash(&self.first));
         // For each state: the number of its predecessor, and the number of the transition among those of the predecessor.
         let mut origins: Vec<(u32, u32)> = vec![(0, 0)];
-        let (mut waiting, mut transitions) = (VecDeque::from([self.first]), Vec::new());
-        let (mut number, mut end_of_level) = (0, 1);
+        let mut waiting = VecDeque::from([self.first]);
+        let mut transitions = Vec::new();
+        let mut number = 0;
+        let mut end_of_level = 1;
         while result.end == SearchEnd::Complete
             && let Some(state) = waiting.pop_front()
         {
@@ -129,7 +133,8 @@ impl Space {
             let sums = self.sums(&state);
             self.list_transitions(&state, &mut transitions);
             for (choice, transition) in transitions.iter().enumerate() {
-                let (next, origin) = (self.apply(&state, transition), (number as u32, choice as u32));
+                let next = self.apply(&state, transition);
+                let origin = (number as u32, choice as u32);
                 let visible = &self.moves.get(transition.move_index).step.visible;
                 result.wins += u64::from(visible.is_win);
                 if visible.is_win || !visible.violations.is_empty() {
@@ -167,7 +172,8 @@ impl Space {
             }));
             for (sender, queue) in state.queues[place][..self.running].iter().enumerate() {
                 for (position, (message, _)) in self.queues.deliveries(*queue).iter().enumerate() {
-                    let (moves, delivery) = (self.moves.of(member, Some(*message)), Some((sender, position)));
+                    let moves = self.moves.of(member, Some(*message));
+                    let delivery = Some((sender, position));
                     found.extend(moves.map(|move_index| Transition { place, delivery, move_index }));
                 }
             }
@@ -182,7 +188,8 @@ impl Space {
 
     /// The state after a transition. A crash drops the messages that are on their way to the node.
     pub(crate) fn apply(&mut self, state: &State, transition: &Transition) -> State {
-        let (mut next, place) = (*state, transition.place);
+        let mut next = *state;
+        let place = transition.place;
         if let Some((sender, position)) = transition.delivery {
             next.queues[place][sender] = self.queues.deliveries(state.queues[place][sender])[position].1;
         }

@@ -23,7 +23,8 @@ fn setup(version: Model, without: &[Rule], [voters, elections, crashes, heartbea
 
 /// Searches to the end, and returns all states and the kinds of violations.
 fn search_all(setup: &Setup, reductions: Reductions) -> (Space, Vec<State>, Kinds) {
-    let (mut space, mut states) = (Space::new(setup, reductions), Vec::new());
+    let mut space = Space::new(setup, reductions);
+    let mut states = Vec::new();
     let result = space.search(false, &mut |_| true, &mut |state| states.push(*state));
     assert_eq!((result.end, result.states), (SearchEnd::Complete, states.len() as u64));
     assert!(result.wins > 0, "{setup:?}");
@@ -67,7 +68,8 @@ fn compare_symmetry(setup: &Setup, silent_steps: bool) {
     let (space, few, reduced_kinds) = search_all(setup, reductions);
     // The same search as without symmetry, but in a space that can hash every renaming.
     let mut unreduced = Space::new(setup, reductions);
-    let (mut seen, mut waiting) = (BTreeSet::from([unreduced.first]), vec![unreduced.first]);
+    let mut seen = BTreeSet::from([unreduced.first]);
+    let mut waiting = vec![unreduced.first];
     let mut transitions = Vec::new();
     while let Some(state) = waiting.pop() {
         unreduced.list_transitions(&state, &mut transitions);
@@ -116,7 +118,8 @@ fn nodes_with_equal_keys_react_equally() {
         space.search(false, &mut |_| false, &mut |_| {});
         let first = space.first.members.map(|member| space.moves.members.get(member).protocol);
         let protocols = &mut space.moves.members.protocols;
-        let (mut visited, mut draws) = (BTreeSet::new(), 0);
+        let mut visited = BTreeSet::new();
+        let mut draws = 0;
         let mut below = |bound: usize| {
             draws += 1;
             (hash_of([draws]) % bound as u128) as usize
@@ -134,7 +137,9 @@ fn nodes_with_equal_keys_react_equally() {
                     Output::Save { restarted, .. } => Some(*restarted),
                     _ => None,
                 });
-                if let Some(restarted) = saved.filter(|_| below(10) == 0) {
+                if let Some(restarted) = saved
+                    && below(10) == 0
+                {
                     (id, node) = (restarted, protocols.state(restarted).node.clone());
                 }
                 visited.insert(id);

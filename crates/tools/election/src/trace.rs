@@ -69,13 +69,16 @@ pub enum Crash {
 
 /// The steps of a path from the first state. Each choice is the number of a transition among those of its state.
 pub(crate) fn steps(space: &mut Space, choices: &[usize]) -> Vec<Step> {
-    let (mut state, mut transitions, mut steps) = (space.first, Vec::new(), Vec::new());
+    let mut state = space.first;
+    let mut transitions = Vec::new();
+    let mut steps = Vec::new();
     // For each receiver's and sender's place: the steps that sent the messages in flight.
     let mut in_flight: BTreeMap<(usize, usize), Vec<usize>> = BTreeMap::new();
     for choice in choices {
         space.list_transitions(&state, &mut transitions);
         let transition = transitions[*choice];
-        let (place, taken) = (transition.place, space.moves.get(transition.move_index).clone());
+        let place = transition.place;
+        let taken = space.moves.get(transition.move_index).clone();
         let sent_in = transition.delivery.and_then(|(sender, position)| {
             in_flight.entry((place, sender)).or_default().drain(..=position).next_back()
         });

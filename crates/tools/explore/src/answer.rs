@@ -55,7 +55,8 @@ fn closing_rows(tally: &Tally) -> Vec<AnswerRow> {
 }
 
 fn down(tally: &Tally) -> AnswerRow {
-    let (damage, spread) = (&tally.damage, &tally.damage.down_ms);
+    let damage = &tally.damage;
+    let spread = &tally.damage.down_ms;
     let never_served =
         damage.never_served.map(|runs| format!("some slots were never served {}", in_seeds(runs)));
     let unfinished =
@@ -101,7 +102,8 @@ fn failovers(tally: &Tally) -> AnswerRow {
 }
 
 fn requests(tally: &Tally) -> AnswerRow {
-    let (spread, served) = (&tally.damage.not_served, tally.damage.served);
+    let spread = &tally.damage.not_served;
+    let served = tally.damage.served;
     let row = match spread.sum() {
         0 => AnswerRow::new("requests", Style::Good, format!("all {} served", with_commas(served))),
         missed => {
@@ -119,7 +121,8 @@ fn elections(tally: &Tally) -> Option<AnswerRow> {
 }
 
 fn lost(tally: &Tally) -> AnswerRow {
-    let (spread, mut writes) = (&tally.damage.lost_keys, lost_writes(tally));
+    let spread = &tally.damage.lost_keys;
+    let mut writes = lost_writes(tally);
     if spread.sum() == 0 {
         return writes;
     }

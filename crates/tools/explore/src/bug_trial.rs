@@ -68,7 +68,9 @@ pub fn run_trials(
 
 impl BugTrial {
     fn answer(&self, servers: &Servers, go_on: &dyn Fn() -> bool) -> TrialAnswer {
-        let (mut shown_by_model, mut conclusive, mut first_doubt) = (None, 0, None);
+        let mut shown_by_model = None;
+        let mut conclusive = 0;
+        let mut first_doubt = None;
         for (tried, seed) in (1..).zip(self.seeds()).take_while(|_| go_on()) {
             match self.observe(&self.scenario, seed, servers, go_on) {
                 Observed::Shown => return self.confirm(seed, go_on),
@@ -152,7 +154,8 @@ fn unfinished_part(run: &Summary) -> Option<String> {
 /// The number of seeds for a bug that the model shows with this many of its seeds. The chance that a seed misses the bug is
 /// estimated by Laplace's rule of succession.
 fn needed_seeds(shown_by_model: u64) -> u64 {
-    let (misses, all) = (u128::from(MODEL_SEEDS - shown_by_model.max(1) + 1), u128::from(MODEL_SEEDS + 2));
+    let misses = u128::from(MODEL_SEEDS - shown_by_model.max(1) + 1);
+    let all = u128::from(MODEL_SEEDS + 2);
     let is_enough = |seeds: &u32| misses.pow(*seeds) * TRIALS_PER_MISS <= all.pow(*seeds);
     // A scenario that never triggers in the model gets the fewest seeds: more would cost much, and prove nothing.
     if shown_by_model == 0 { 1 } else { (1..).find(is_enough).map_or(0, u64::from) }
@@ -176,7 +179,8 @@ pub(crate) mod tests {
     /// The answer for a model that stands in for the binary.
     fn answer(bug: &str, tested: &[(&str, &str)], with_bug: &[(&str, &str)]) -> TrialAnswer {
         let bug = rcsim_runner::bug(bug).expect("a known bug");
-        let (scenario, with_bug) = (one_master_with(tested), one_master_with(with_bug));
+        let scenario = one_master_with(tested);
+        let with_bug = one_master_with(with_bug);
         let trial = BugTrial { bug, scenario, with_bug, least_seeds: 3 };
         trial.answer(&Servers::default(), &|| true)
     }

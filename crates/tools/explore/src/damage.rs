@@ -61,7 +61,8 @@ pub struct Damage {
 
 impl Damage {
     pub(crate) fn of(run: &Summary) -> Damage {
-        let (membership, impact) = (Membership::of(run), Impact::of(run));
+        let membership = Membership::of(run);
+        let impact = Impact::of(run);
         let has_clients = !run.names.clients.is_empty();
         let down = TimeDown::of(run);
         let is_down = run.ending.has_served && !run.ending.is_up() || impact.is_still_down();

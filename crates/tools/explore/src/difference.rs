@@ -71,8 +71,9 @@ impl RunPair {
     /// The states after the first event that differs from the divergence on. This repeats both runs up to that point.
     pub fn states(&self, sides: [SeededScenario<'_>; 2]) -> [Option<WorldSnapshot>; 2] {
         [0, 1].map(|side| {
-            let ((scenario, seed, servers), records, at_ns) =
-                (sides[side], &self.runs[side].records, self.diverges_ns?);
+            let (scenario, seed, servers) = sides[side];
+            let records = &self.runs[side].records;
+            let at_ns = self.diverges_ns?;
             let next = self.common.max(records.partition_point(|record| record.at_ns < at_ns));
             let servers = servers.clone().keeping_transcript(&self.transcript);
             snapshot_at_with_servers(

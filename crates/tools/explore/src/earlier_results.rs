@@ -31,7 +31,8 @@ impl EarlierResults {
         let path = folder.join(name_for(version) + if is_guided { "-guided" } else { "" });
         fs::create_dir_all(&path).map_err(|error| io("make", &path, &error))?;
         for name in [SUMMARY, MARKDOWN, FAILURES, CHANGES, EVIDENCE_FILE, PROGRAM, RESULTS] {
-            let (from, to) = (folder.join(name), path.join(name));
+            let from = folder.join(name);
+            let to = path.join(name);
             if from.exists() && !to.exists() {
                 fs::rename(&from, &to).map_err(|error| io("move", &from, &error))?;
             }

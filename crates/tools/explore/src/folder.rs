@@ -258,7 +258,8 @@ impl Folder {
 
     /// Whether a run has failed, or every seed has a result and [`Folder::finish`] has written its files.
     fn has_verdict(&mut self, description: &SweepDefinition) -> Result<bool, FolderError> {
-        let (mut done, mut has_failed) = (BTreeSet::new(), false);
+        let mut done = BTreeSet::new();
+        let mut has_failed = false;
         self.read(&mut |outcome| {
             done.insert(outcome.seed);
             has_failed |= outcome.failed();
@@ -333,7 +334,8 @@ impl Folder {
         let path = self.path.join(RESULTS);
         let mut reader = BufReader::new(File::open(&path).map_err(|error| io("read", &path, &error))?);
         self.whole = 0;
-        let (mut line, mut number) = (String::new(), 0_u64);
+        let mut line = String::new();
+        let mut number = 0_u64;
         loop {
             line.clear();
             number += 1;
@@ -397,7 +399,9 @@ impl Folder {
         index.dedup_by_key(|(seed, ..)| *seed);
         self.sort(&index)?;
         // A merge that cannot draw the plans again has copied the files of its parts.
-        if let Some(servers) = servers.filter(|_| sweep.method != Method::Guided) {
+        if let Some(servers) = servers
+            && sweep.method != Method::Guided
+        {
             let failures = self.path.join(FAILURES);
             for seed in kept.seeds() {
                 let plan = sweep.resolved(seed, servers);
@@ -467,7 +471,8 @@ impl Folder {
     fn read_places(&mut self, take: &mut dyn FnMut(SeedResult, u64, u64)) -> Result<(), FolderError> {
         let path = self.path.join(RESULTS);
         let mut reader = BufReader::new(File::open(&path).map_err(|error| io("read", &path, &error))?);
-        let (mut line, mut at) = (String::new(), 0);
+        let mut line = String::new();
+        let mut at = 0;
         loop {
             line.clear();
             let length = read_line(&mut reader, &mut line).map_err(|error| io("read", &path, &error))? as u64;
@@ -480,10 +485,13 @@ impl Folder {
     }
 
     fn sort(&mut self, index: &[(u64, u64, u64)]) -> Result<(), FolderError> {
-        let (from, to) = (self.path.join(RESULTS), draft_of(&self.path.join(RESULTS)));
+        let from = self.path.join(RESULTS);
+        let to = draft_of(&self.path.join(RESULTS));
         let mut source = BufReader::new(File::open(&from).map_err(|error| io("read", &from, &error))?);
         let mut sink = BufWriter::new(File::create(&to).map_err(|error| io("write", &to, &error))?);
-        let (mut line, mut position, mut whole) = (Vec::new(), 0_u64, 0);
+        let mut line = Vec::new();
+        let mut position = 0_u64;
+        let mut whole = 0;
         for (_, at, length) in index {
             line.resize(*length as usize, 0);
             let away = *at as i64 - position as i64;

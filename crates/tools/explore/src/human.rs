@@ -76,7 +76,8 @@ pub fn human(
 
 /// The sweep for a CI service.
 pub fn check_summary(description: &SweepDefinition, swept: &Swept, about: &SweepInfo<'_>) -> CheckSummary {
-    let (page, concerns) = (SweepReport { description, swept, about, paint: &Plain }, swept.tally.concerns());
+    let page = SweepReport { description, swept, about, paint: &Plain };
+    let concerns = swept.tally.concerns();
     CheckSummary {
         has_concerns: !concerns.is_empty(),
         line: [vec![page.bare_verdict_line().1], concerns].concat().join("; "),
@@ -215,7 +216,8 @@ impl SweepReport<'_> {
 
     fn coverage(&self) -> Vec<String> {
         let coverage = &self.swept.tally.coverage;
-        let (events, situations) = (coverage.events().len(), coverage.situations().count());
+        let events = coverage.events().len();
+        let situations = coverage.situations().count();
         let all = rcsim_observe::event_names().len();
         let mut lines = vec![format!(
             "{events} of {all} event types happened, in {} (combinations of an event and a node state)",
@@ -274,7 +276,8 @@ impl SweepReport<'_> {
     }
 
     fn verdict(&self) -> Vec<String> {
-        let (width, tally) = (self.about.width, &self.swept.tally);
+        let width = self.about.width;
+        let tally = &self.swept.tally;
         let line = wrap(&self.verdict_line().1, width, "    ");
         [line, answer::lines(&crate::answer::rows(tally), width, self.paint)].concat()
     }

@@ -18,7 +18,8 @@ pub const FORMAT: u32 = 1;
 
 /// The complete sweep as a JSON object. `command` returns the command that repeats a seed.
 pub fn to_json(description: &SweepDefinition, swept: &Swept, command: &dyn Fn(u64) -> String) -> Value {
-    let (tally, ended) = (&swept.tally, swept.ended());
+    let tally = &swept.tally;
+    let ended = swept.ended();
     let seeds = description.part().unwrap_or(description.seeds);
     let of_weight = |weight| -> Value {
         tally.of_weight(weight).map(|(signature, group)| finding(signature, group, command)).collect()

@@ -98,7 +98,8 @@ impl JudgementTotals {
         let mut all = self.sorted();
         all.shared_sort_by_key(|(_, runs)| (std::cmp::Reverse(runs.count), runs.first_seed));
         let row = |same: &[(&str, Runs)]| {
-            let (ids, runs) = (id_ranges(&mut same.iter().map(|(id, _)| *id)), same[0].1);
+            let ids = id_ranges(&mut same.iter().map(|(id, _)| *id));
+            let runs = same[0].1;
             (ids, format!("{}, {}", in_seeds(runs), self.share(runs.count)))
         };
         all.chunk_by(|one, other| one.1 == other.1).map(row).collect()
@@ -124,7 +125,8 @@ impl JudgementTotals {
 
     /// The share of the runs that judged everything, then a line for what the others did not judge.
     pub(crate) fn lines(&self) -> Vec<String> {
-        let (complete, all) = (with_commas(self.complete), counted_with_commas(self.runs(), "run"));
+        let complete = with_commas(self.complete);
+        let all = counted_with_commas(self.runs(), "run");
         let first = format!("all were judged in {complete} of {all}, {}", self.share(self.complete));
         let others = self.unjudged().into_iter().map(|(ids, runs)| format!("{ids}: not judged {runs}"));
         let first = (self.runs() > 0).then_some(first);

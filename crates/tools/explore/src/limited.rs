@@ -20,7 +20,9 @@ pub(crate) fn read_results(path: &Path) -> io::Result<String> {
 
 /// The same for an open file. On Windows, only the handle that has locked a file can read it.
 pub(crate) fn read_open_results(file: &File) -> io::Result<String> {
-    let (mut reader, mut text, mut line) = (BufReader::new(file), String::new(), String::new());
+    let mut reader = BufReader::new(file);
+    let mut text = String::new();
+    let mut line = String::new();
     while read_line(&mut reader, &mut line)? > 0 {
         text.push_str(&line);
         line.clear();

@@ -386,7 +386,8 @@ mod tests {
 
     #[test]
     fn a_line_reads_back_to_the_same_outcome() {
-        let (unjudged, notes) = (vec!["S14".to_owned()], vec!["A note.".to_owned()]);
+        let unjudged = vec!["S14".to_owned()];
+        let notes = vec!["A note.".to_owned()];
         let exemptions = [("silent-owner".to_owned(), 2)].into();
         let judgement = Some(SeedJudgement { unjudged: unjudged.clone(), exemptions });
         let limited = SeedResult { judgement, unjudged, notes, ..testing::failing_outcome(4) };

@@ -99,7 +99,8 @@ fn figures(report: &SweepReport<'_>, servers: Option<&Servers>) -> String {
         of_run: |damage| Some(damage.lost_data?.keys),
     });
     let section = |figure: &Figure<'_>| {
-        let (plot, worst) = (histogram(figure.spread, figure.unit), worst_run(figure, report, servers));
+        let plot = histogram(figure.spread, figure.unit);
+        let worst = worst_run(figure, report, servers);
         format!("<section>\n<h2>{}</h2>\n{plot}{}</section>\n", figure.title, worst.unwrap_or_default())
     };
     format!(

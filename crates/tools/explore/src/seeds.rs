@@ -79,8 +79,10 @@ impl Seeds {
     /// # Errors
     /// There are more shards than seeds.
     pub fn of_shard(self, shard: Shard) -> Result<Seeds, SeedsError> {
-        let (number, shards) = (u64::from(shard.number) - 1, u64::from(shard.of));
-        let (each, more) = (self.count / shards, self.count % shards);
+        let number = u64::from(shard.number) - 1;
+        let shards = u64::from(shard.of);
+        let each = self.count / shards;
+        let more = self.count % shards;
         if each == 0 {
             return Err(SeedsError::TooManyShards { shards, count: self.count });
         }
@@ -114,7 +116,8 @@ impl FromStr for Shard {
     fn from_str(text: &str) -> Result<Shard, ShardError> {
         let (number, of) = text.split_once('/').ok_or(ShardError)?;
         let parse = |text: &str| text.parse::<u32>().map_err(|_| ShardError);
-        let (number, of) = (parse(number)?, parse(of)?);
+        let number = parse(number)?;
+        let of = parse(of)?;
         if (1..=of).contains(&number) { Ok(Shard { number, of }) } else { Err(ShardError) }
     }
 }

@@ -48,7 +48,8 @@ impl Spread {
 
     /// The smallest value that this share of the runs does not exceed.
     pub fn percentile(&self, percent: u64) -> Option<u64> {
-        let (rank, mut seen) = ((self.runs() * percent).div_ceil(100), 0);
+        let rank = (self.runs() * percent).div_ceil(100);
+        let mut seen = 0;
         let reached = self.counts().find(|(_, runs)| {
             seen += runs;
             seen >= rank
@@ -58,7 +59,9 @@ impl Spread {
 
     /// `least 0s, median 6.1s, worst 42s (seed 7)`; `None` without runs.
     pub(crate) fn in_words(&self, show: &dyn Fn(u64) -> String) -> Option<String> {
-        let (least, median, (worst, seed)) = (self.percentile(0)?, self.percentile(50)?, self.worst()?);
+        let least = self.percentile(0)?;
+        let median = self.percentile(50)?;
+        let (worst, seed) = self.worst()?;
         Some(match least == worst {
             true => format!("per run: always {}", show(worst)),
             false => format!(

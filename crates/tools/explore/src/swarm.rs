@@ -58,7 +58,8 @@ mod tests {
 
     #[test]
     fn another_family_leaves_the_choice_of_the_others_as_it_was() {
-        let (more, mut fewer) = (testing::with_nemesis(), testing::with_nemesis());
+        let more = testing::with_nemesis();
+        let mut fewer = testing::with_nemesis();
         let nemesis = fewer.nemesis.as_mut().expect("it has a nemesis");
         let (gone, _) = nemesis.faults.remove(1);
         for seed in 0..50 {
@@ -71,7 +72,8 @@ mod tests {
                     .filter(|fault| *fault != gone)
                     .collect::<Vec<_>>()
             };
-            let (with, without) = (faults(&more), faults(&fewer));
+            let with = faults(&more);
+            let without = faults(&fewer);
             assert!(with == without || with.is_empty() || without.len() == 1, "{seed}: {with:?} {without:?}");
         }
     }

@@ -187,7 +187,9 @@ impl Sweep {
         if self.method != Method::Guided {
             book.run_missing_seeds(servers, progress)?;
         }
-        let (tally, fresh, wall) = (book.tally, book.fresh, book.watch.elapsed());
+        let tally = book.tally;
+        let fresh = book.fresh;
+        let wall = book.watch.elapsed();
         let stop = match (tally.runs == self.seeds.count(), control.interrupted.load(Ordering::Relaxed)) {
             (true, _) => SweepStop::Complete,
             (false, _) if self.method == Method::Guided => SweepStop::PartsMissing,
@@ -234,14 +236,16 @@ impl<'a> SweepRecorder<'a> {
         control: &'a Control<'a>,
         mut folder: Option<&'a mut Folder>,
     ) -> Result<SweepRecorder<'a>, FolderError> {
-        let (mut tally, mut done) = (Tally::default(), BTreeSet::new());
+        let mut tally = Tally::default();
+        let mut done = BTreeSet::new();
         if let Some(folder) = &mut folder {
             folder.read(&mut |outcome| {
                 tally.add(&outcome);
                 done.insert(outcome.seed);
             })?;
         }
-        let (watch, shown) = (SweepTimer::start(), Duration::ZERO);
+        let watch = SweepTimer::start();
+        let shown = Duration::ZERO;
         Ok(SweepRecorder { sweep, control, folder, watch, tally, done, fresh: 0, shown })
     }
 
@@ -251,12 +255,15 @@ impl<'a> SweepRecorder<'a> {
         servers: &Servers,
         progress: &mut dyn FnMut(&Progress),
     ) -> Result<(), SweepError> {
-        let (sweep, control, watch) = (self.sweep, self.control, self.watch);
+        let sweep = self.sweep;
+        let control = self.control;
+        let watch = self.watch;
         let seeds: Vec<u64> = sweep.seeds.iter().filter(|seed| !self.done.contains(seed)).collect();
         let go_on = || !control.interrupted.load(Ordering::Relaxed);
         let in_budget = || control.budget.is_none_or(|budget| watch.elapsed() < budget);
         let cannot_write = AtomicBool::new(false);
-        let (mut failure, failed_run) = (None, FirstFailure::default());
+        let mut failure = None;
+        let failed_run = FirstFailure::default();
         let book = RefCell::new(self);
         threads::for_each(
             control.jobs,

@@ -81,13 +81,15 @@ pub(crate) fn swept(seeds: &[u64]) -> (SweepDefinition, Swept) {
         binaries: Vec::new(),
         baseline: Vec::new(),
     };
-    let (fresh, wall) = (seeds.len() as u64, Duration::from_secs(2));
+    let fresh = seeds.len() as u64;
+    let wall = Duration::from_secs(2);
     (description, Swept { tally, stop: SweepStop::Complete, fresh, wall })
 }
 
 /// A binary for all nodes, whose hash repeats one digit.
 pub(crate) fn binary_record(digit: char) -> BinaryRecord {
-    let (product, release) = ("Valkey".to_owned(), "9.1.0".to_owned());
+    let product = "Valkey".to_owned();
+    let release = "9.1.0".to_owned();
     BinaryRecord { nodes: None, product, release, sha256: digit.to_string().repeat(64) }
 }
 

@@ -33,7 +33,8 @@ pub(crate) fn for_each<T: Sync, R: Send>(
     let (sender, results) = mpsc::channel();
     thread::scope(|scope| {
         for _ in 0..jobs.clamp(1, items.len().max(1)) {
-            let (sender, next) = (sender.clone(), &next);
+            let sender = sender.clone();
+            let next = &next;
             scope.spawn(move || {
                 while go_on() {
                     let index = next.fetch_add(1, Ordering::Relaxed);
@@ -75,13 +76,15 @@ pub(crate) fn dispatch<T: Send, R: Send>(
     work: &(dyn Fn(T) -> R + Sync),
     dispatcher: &mut dyn Dispatcher<T, R>,
 ) {
-    let ((to_workers, items), (sender, results)) = (mpsc::channel(), mpsc::channel());
+    let (to_workers, items) = mpsc::channel();
+    let (sender, results) = mpsc::channel();
     let items = Mutex::new(items);
     let next_item = || items.lock().ok()?.recv().ok();
     thread::scope(|scope| {
         // The workers end when this is dropped, also by a panic.
         let to_workers = to_workers;
-        let (mut workers, mut busy) = (0, 0);
+        let mut workers = 0;
+        let mut busy = 0;
         loop {
             while let Some(item) = (busy < jobs.max(1)).then(|| dispatcher.next()).flatten() {
                 busy += 1;
@@ -148,7 +151,8 @@ mod tests {
     #[test]
     fn nothing_is_begun_after_a_no_and_nothing_finished_is_lost() {
         let items: Vec<u64> = (0..1000).collect();
-        let (stop, begun) = (AtomicBool::new(false), AtomicUsize::new(0));
+        let stop = AtomicBool::new(false);
+        let begun = AtomicUsize::new(0);
         let mut finished = 0;
         for_each(
             2,

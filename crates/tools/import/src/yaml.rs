@@ -103,7 +103,8 @@ impl Tag {
 
     fn wrap(self, mut value: TreeNode) -> TreeNode {
         Tag::take(&mut value);
-        let (place, pointer) = (value.place, value.pointer.clone());
+        let place = value.place;
+        let pointer = value.pointer.clone();
         let field = Field { key: self.key().to_owned(), key_place: place, value };
         TreeNode { place, pointer, data: TreeData::Object(vec![field]) }
     }
@@ -184,7 +185,8 @@ impl<'t, 'd> YamlParser<'t, 'd> {
         }
         let events =
             Parser::new_from_str(text).filter(|event| !matches!(event, Ok((event, _)) if is_frame(event)));
-        let (events, anchors) = (Box::new(events), BTreeMap::new());
+        let events = Box::new(events);
+        let anchors = BTreeMap::new();
         Some(YamlParser { text, source, events, anchors, budget, depth: 0, is_compose: false, diagnostics })
     }
 
@@ -215,7 +217,8 @@ impl<'t, 'd> YamlParser<'t, 'd> {
 
     fn place(&self, span: Span) -> TextRange {
         let byte = |marker: granit_parser::Marker| marker.byte_offset().unwrap_or(0).min(self.text.len());
-        let (start, end) = (byte(span.start), byte(span.end));
+        let start = byte(span.start);
+        let end = byte(span.end);
         let shown = self.text[start..end.max(start)].trim_end().len();
         self.at(start..start + shown)
     }
@@ -341,7 +344,8 @@ impl<'t, 'd> YamlParser<'t, 'd> {
     }
 
     fn fields(&mut self, pointer: &str) -> Result<Vec<Field>, ReportedError> {
-        let (mut fields, mut merged): (Vec<Field>, Vec<Field>) = (Vec::new(), Vec::new());
+        let mut fields: Vec<Field> = Vec::new();
+        let mut merged: Vec<Field> = Vec::new();
         let mut places: BTreeMap<String, TextRange> = BTreeMap::new();
         while let Some((event, span)) = self.next()?.filter(|(event, _)| !matches!(event, Event::MappingEnd))
         {
@@ -351,8 +355,8 @@ impl<'t, 'd> YamlParser<'t, 'd> {
             let Some((event, span)) = self.next()? else { break };
             let value = self.node(event, span, &format!("{pointer}/{}", escape(&key)))?;
             let is_merge = key == MERGE && is_plain;
-            if let Some(first) =
-                places.insert(key.clone(), key_place).filter(|_| self.is_compose || !is_merge)
+            if let Some(first) = places.insert(key.clone(), key_place)
+                && (self.is_compose || !is_merge)
             {
                 let message = format!("the key \"{key}\" appears twice in this mapping");
                 let help = if is_merge {

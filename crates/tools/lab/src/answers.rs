@@ -48,8 +48,10 @@ struct Answers<'a> {
 
 /// The answers about a run that kept all its records; `lines` is its story as JSON.
 pub(crate) fn answers(finished: &FinishedRun, lines: &[Value]) -> Value {
-    let (answers, steps) = (Vec::new(), Vec::new());
-    let (known, last) = (BTreeMap::new(), BTreeMap::new());
+    let answers = Vec::new();
+    let steps = Vec::new();
+    let known = BTreeMap::new();
+    let last = BTreeMap::new();
     let mut all = Answers { finished, answers, steps, known, last, count: 0, questions: 0, is_whole: true };
     let run = &finished.summary;
     for number in 0..run.findings.len() {

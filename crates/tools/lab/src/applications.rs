@@ -124,7 +124,8 @@ fn lane(application: &Application, all: &[ShownRequest<'_>], end_ns: u64) -> Val
 fn plot(all: &[ShownRequest<'_>]) -> Value {
     let end_ns = all.iter().filter_map(|it| it.logged.ended_ns).max().unwrap_or(0);
     let (interval_ns, intervals) = by_interval(all, end_ns / PLOT_INTERVALS);
-    let (mut medians, mut slowest) = (Vec::new(), Vec::new());
+    let mut medians = Vec::new();
+    let mut slowest = Vec::new();
     for ended in &intervals {
         let mut waits = Vec::from_iter(ended.iter().filter(|it| !it.has_failed()).filter_map(due_wait_ns));
         waits.shared_sort();
@@ -142,7 +143,8 @@ fn plot(all: &[ShownRequest<'_>]) -> Value {
 
 /// The length of an interval in ns, and the commands and connects that ended in each, without redirections.
 fn by_interval<'a>(all: &[ShownRequest<'a>], least_ns: u64) -> (u64, Vec<Vec<ShownRequest<'a>>>) {
-    let (interval_ns, mut intervals) = (least_ns.max(1).next_multiple_of(1_000_000), Vec::new());
+    let interval_ns = least_ns.max(1).next_multiple_of(1_000_000);
+    let mut intervals = Vec::new();
     for it in all {
         if let Some(ended_ns) = it.logged.ended_ns
             && matches!(it.logged.subject, RequestSubject::Command(_) | RequestSubject::Connect)

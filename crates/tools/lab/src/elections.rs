@@ -100,7 +100,9 @@ impl Elections {
                 let Some(candidacy) = Candidacy::of(record, world.id(node.me()), ids_break_ties) else {
                     return;
                 };
-                let (granted, denied, counted) = (Vec::new(), Vec::new(), Vec::new());
+                let granted = Vec::new();
+                let denied = Vec::new();
+                let counted = Vec::new();
                 let needed = node.cluster_size() / 2 + 1;
                 let candidate =
                     CandidateHistory { candidacy, is_manual: false, needed, granted, denied, counted };
@@ -155,7 +157,8 @@ impl Elections {
         };
         let last = self.all.iter().rposition(|election| election.master == master);
         let index = last.filter(|last| is_open(&self.all[*last])).unwrap_or_else(|| {
-            let (candidates, claims) = (BTreeMap::new(), BTreeMap::new());
+            let candidates = BTreeMap::new();
+            let claims = BTreeMap::new();
             self.all.push(Election { master, since_ns: now_ns, candidates, won: None, claims });
             self.all.len() - 1
         });
@@ -237,7 +240,8 @@ impl Election {
     fn why(&self, names: &Names) -> String {
         let master = self.master.map_or("its master".to_owned(), |master| names.node(master));
         let Some((winner, _, votes, needed)) = self.won else { return self.why_no_winner(names, &master) };
-        let (name, won) = (names.place(winner), &self.candidates[&winner]);
+        let name = names.place(winner);
+        let won = &self.candidates[&winner];
         let majority = format!("{votes} masters voted for {name}, and {needed} were needed.");
         if won.is_manual {
             return format!(
@@ -262,7 +266,9 @@ impl Election {
         let asked: Vec<&CandidateHistory> =
             self.candidates.values().filter(|it| it.candidacy.asked_ns.is_some()).collect();
         let result = |it: &&CandidateHistory| {
-            let (name, votes, needed) = (names.place(it.candidacy.place), it.counted.len(), it.needed);
+            let name = names.place(it.candidacy.place);
+            let votes = it.counted.len();
+            let needed = it.needed;
             format!("{name} asked for votes to replace {master} and got {votes} of the {needed} needed.")
         };
         let mut sentences: Vec<String> = asked.iter().map(result).collect();

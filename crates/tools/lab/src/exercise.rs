@@ -112,8 +112,8 @@ impl<'a> Grader<'a> {
     fn runs(self, scenario: &Scenario, go_on: &dyn Fn() -> bool) -> impl Iterator<Item = (u64, Vec<Goal>)> {
         (0..self.rules.seeds).map(move |count| {
             let seed = self.scenario.seed.unwrap_or(1).wrapping_add(count.into());
-            let (options, mut watch) =
-                (Options { keep: Keep::Nothing, ..Options::seeded(seed) }, GoalWatch::default());
+            let options = Options { keep: Keep::Nothing, ..Options::seeded(seed) };
+            let mut watch = GoalWatch::default();
             let run = run_observed(scenario, &options, go_on, &mut watch);
             (seed, in_plain_words(watch.goals(scenario, &run), scenario))
         })

@@ -88,7 +88,10 @@ impl StateFrames {
 
     /// The owners of the slots as a node sees them, if they have changed: that is seldom, and they are many.
     fn owners(&mut self, place: Place, world: &dyn WorldView) -> Option<Value> {
-        let node = world.node(place).filter(|_| world.process(place) == Process::Running)?;
+        let node = world.node(place)?;
+        if world.process(place) != Process::Running {
+            return None;
+        }
         let claims = peers(node, world).filter(|(_, _, peer)| !peer.slots.is_empty());
         let claims: Vec<(Place, SlotSet)> = claims.map(|(place, _, peer)| (place, peer.slots)).collect();
         let last = &mut self.claims[place.index()];
@@ -168,7 +171,8 @@ fn owners(claims: &[(Place, SlotSet)]) -> Value {
     });
     let mut ranges: Vec<(u16, u16, u32)> = ranges.collect();
     ranges.shared_sort();
-    let (mut owners, mut next) = (Map::new(), 0);
+    let mut owners = Map::new();
+    let mut next = 0;
     for (first, last, place) in ranges {
         if first > next {
             owners.insert(next.to_string(), (-1).into());
@@ -194,7 +198,10 @@ pub(crate) fn millis(ns: i64) -> Value {
 fn state(place: Place, world: &dyn WorldView) -> Map<String, Value> {
     let process = world.process(place);
     let mut state = object(json!({ "process": process_word(process) }));
-    let Some(node) = world.node(place).filter(|_| process == Process::Running) else { return state };
+    let Some(node) = world.node(place) else { return state };
+    if process != Process::Running {
+        return state;
+    }
     let me = node.peer(node.me());
     let is_master = me.as_ref().is_some_and(|me| me.flags.any(NodeFlags::MASTER));
     let master = me.as_ref().and_then(|me| me.master).and_then(|master| world.place_of(master));
@@ -261,7 +268,10 @@ fn reports(node: &dyn NodeView, world: &dyn WorldView) -> Value {
     let reported = node.table().into_iter().filter_map(|subject| {
         let reporters: Vec<u32> =
             node.reporters(subject).into_iter().filter_map(|it| Some(world.place_of(it)?.0)).collect();
-        let place = world.place_of(subject).filter(|_| !reporters.is_empty())?;
+        let place = world.place_of(subject)?;
+        if reporters.is_empty() {
+            return None;
+        }
         Some((place.0.to_string(), Value::from(reporters)))
     });
     Value::Object(reported.collect())
@@ -270,7 +280,10 @@ fn reports(node: &dyn NodeView, world: &dyn WorldView) -> Value {
 /// The candidacy of a replica that waits for its election, or for votes, while its master counts as failed. A manual failover has
 /// its votes within milliseconds; `elections` tells of it.
 fn candidacy(place: Place, node: &dyn NodeView, world: &dyn WorldView, is_master: bool) -> Value {
-    let Some(candidacy) = node.candidacy().filter(|_| !is_master) else { return Value::Null };
+    let Some(candidacy) = node.candidacy() else { return Value::Null };
+    if is_master {
+        return Value::Null;
+    }
     let master = node.peer(node.me()).and_then(|me| node.peer(me.master?));
     let has_failed = master.is_some_and(|master| master.flags.any(NodeFlags::FAIL));
     let due_ns = world.virtual_ns(place, candidacy.due_ms);
@@ -290,7 +303,10 @@ fn candidacy(place: Place, node: &dyn NodeView, world: &dyn WorldView, is_master
 
 /// Since when a PING waits for an answer, by the place that it went to.
 fn waits(place: Place, world: &dyn WorldView) -> Option<Vec<(Place, i64)>> {
-    let node = world.node(place).filter(|_| world.process(place) == Process::Running)?;
+    let node = world.node(place)?;
+    if world.process(place) != Process::Running {
+        return None;
+    }
     let waits = node.table().into_iter().filter_map(|peer| {
         let sent_ns = world.virtual_ns(place, node.ping_sent_ms(peer)?);
         let is_long = world.now_ns() as i64 - sent_ns >= SHORTEST_WAIT_NS;

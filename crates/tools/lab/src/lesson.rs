@@ -91,7 +91,8 @@ pub(crate) fn steps(scenario: &Scenario, seed: u64) -> Value {
             Err(missed) => return json!({ "t": null, "says": [why_missed(*missed, &step.moment)] }),
         };
         let run = &lesson.run;
-        let (records, until_ns) = (&run.records[stop.since.clone()], stop.state.at_ns);
+        let records = &run.records[stop.since.clone()];
+        let until_ns = stop.state.at_ns;
         let section = LessonSection { run, tellers: &tellers, records, until_ns, width: usize::MAX };
         let shows = step.shows.map(|side| {
             let lines = rcsim_report::aspect(side, &stop.state, &run.names);

@@ -40,7 +40,8 @@ pub(crate) fn loss_groups(run: &Summary, end_ns: u64) -> Vec<LossGroup<'_>> {
     let drops: Vec<&Record> = run.records.iter().filter(|record| drops_data(&record.event)).collect();
     let mut groups: BTreeMap<Fate, Vec<&Loss>> = BTreeMap::new();
     for loss in run.losses.iter().filter(|loss| loss.acknowledged_ns <= end_ns) {
-        let (by, owner) = (loss.acknowledged_by, loss.owner);
+        let by = loss.acknowledged_by;
+        let owner = loss.owner;
         let end = match by.is_some_and(|by| by != owner) && never_reached_owner(loss.cause) {
             true => End::NotReplicated { dropped_ns: dropped_ns(loss, &drops) },
             false => End::Missing { second: loss.noticed_ns / 1_000_000_000 },

@@ -133,7 +133,9 @@ fn fields(Message { header, body }: &Message, names: &Names) -> Vec<(&'static st
     match body {
         Body::Fail(node) => fields.push(("failed node", names.node(*node))),
         Body::Update(update) => {
-            let (owner, slots, epoch) = (names.node(update.node), update.slots.len(), update.config_epoch);
+            let owner = names.node(update.node);
+            let slots = update.slots.len();
+            let epoch = update.config_epoch;
             fields.push(("owner", format!("{owner} has {slots} slots, with config epoch {epoch}")));
         }
         _ => {}

@@ -50,7 +50,8 @@ impl PacketLog {
             let takes = packet.arrives_ns.map_or(-1, |at_ns| ((at_ns - packet.sent_ns) / 1_000) as i64);
             json!([packet.sent_ns % SECOND_NS / 1_000, takes, packet.from.0, packet.to.0, packet.kind.name()])
         };
-        let (mut all, mut count) = (Map::new(), 0);
+        let mut all = Map::new();
+        let mut count = 0;
         for (second, packets) in self.seconds.iter().filter(|(second, _)| seconds.contains(second)) {
             if count > MOST_SHOWN {
                 break;

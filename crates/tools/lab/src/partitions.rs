@@ -56,7 +56,8 @@ impl Sides {
                 (is_cut(one, node), is_cut(node, one)) == (is_cut(other, node), is_cut(node, other))
             })
         };
-        let (mut firsts, mut sides) = (Vec::<u32>::new(), Sides::default());
+        let mut firsts = Vec::<u32>::new();
+        let mut sides = Sides::default();
         for (host, (_, name)) in all().zip(&hosts) {
             match firsts.iter().position(|first| has_same_paths(*first, host)) {
                 Some(side) => sides.hosts[side].push(name.clone()),

@@ -148,7 +148,8 @@ impl RunSoFar<'_> {
     }
 
     fn belief(&self, viewer: Place, subject: Place) -> Value {
-        let (viewer_name, subject_name) = (self.name(viewer), self.name(subject));
+        let viewer_name = self.name(viewer);
+        let subject_name = self.name(subject);
         if let Some(end) = self.gone(viewer) {
             return titled(self.record(end), format!("why {viewer_name} has no view of the other nodes"));
         }
@@ -195,7 +196,8 @@ impl RunSoFar<'_> {
 
     /// Why a node has nothing against another one.
     fn trust(&self, viewer: Place, subject: Place) -> Value {
-        let (viewer_name, subject_name) = (self.name(viewer), self.name(subject));
+        let viewer_name = self.name(viewer);
+        let subject_name = self.name(subject);
         let places = (0..self.run.names.places.len() as u32).map(Place);
         let suspects = |place: &Place| self.suspicion(*place, subject).is_some();
         let others: Vec<String> = places
@@ -294,7 +296,8 @@ impl RunSoFar<'_> {
 
     /// How far a replica came on its way to replace its master.
     fn stands_back(&self, place: Place, master: Place, event: &str) -> Value {
-        let (name, of) = (self.name(place), self.name(master));
+        let name = self.name(place);
+        let of = self.name(master);
         let answer = self.with_election(self.event(event, Some(place)), place);
         let is_hindered = self.suspicion(place, master).is_some() || self.gone(place).is_some();
         if answer["happened"] == true || !answer["short"].is_null() || is_hindered {

@@ -52,7 +52,8 @@ impl FinishedRun {
     ) -> FinishedRun {
         let Recording { frames, elections, partitions, clients, states, news, goals, messages, .. } =
             recording;
-        let (goals, messages) = (goals.goals(&of.scenario, &summary), messages.unwrap_or_default());
+        let goals = goals.goals(&of.scenario, &summary);
+        let messages = messages.unwrap_or_default();
         let is_exercise = of.scenario.exercise().is_some() && binaries.is_empty();
         let goals = if is_exercise { in_plain_words(goals, &of.scenario) } else { goals };
         FinishedRun {
@@ -197,12 +198,16 @@ impl FinishedRun {
 
     /// The faults that lasted: what is over at once is told by its line.
     fn faults(run: &Summary, end_ns: u64) -> Vec<Value> {
-        let (mut faults, ends_ns) = (Vec::new(), fault_ends_ns(&run.records));
+        let mut faults = Vec::new();
+        let ends_ns = fault_ends_ns(&run.records);
         for (index, record) in run.records.iter().enumerate() {
             let Event::FaultStarted { fault } = record.event else { continue };
-            let Some(ledger) = run.faults.get(fault as usize).filter(|_| record.at_ns <= end_ns) else {
+            let Some(ledger) = run.faults.get(fault as usize) else {
                 continue;
             };
+            if record.at_ns > end_ns {
+                continue;
+            }
             let to_ns = ends_ns.get(&index).map_or(end_ns, |at_ns| end_ns.min(*at_ns));
             if to_ns > record.at_ns
                 && !matches!(ledger.subject(), Some(ActionSubject::Program | ActionSubject::Command))

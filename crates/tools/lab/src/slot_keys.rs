@@ -40,7 +40,9 @@ pub(crate) fn holders(slot: Slot, world: &dyn WorldView) -> Value {
             let (_, peer) = marks.into_iter().find(|(open, _)| *open == slot)?;
             Some(world.place_of(peer)?.0)
         };
-        let (to, from, count) = (peer(node.migrating()), peer(node.importing()), node.key_count(slot));
+        let to = peer(node.migrating());
+        let from = peer(node.importing());
+        let count = node.key_count(slot);
         let owns = node.owner(slot) == Some(node.me());
         let has_part = match master_of(node) {
             Some(master) => world.node(world.place_of(master)?).is_some_and(|it| count > it.key_count(slot)),

@@ -134,9 +134,11 @@ impl TrafficReplay {
 /// runs in a copy of the run.
 pub(crate) fn way_of_key(of: &RunInput, key: &str, (node, port): (&str, u16), at_ns: u64) -> Value {
     let words = ["-c", "-h", node, "-p", &port.to_string(), "EXISTS", key].map(str::to_owned);
-    let (line, terminal) = (CommandLine::from_words(&words), KEY_TERMINAL.to_owned());
+    let line = CommandLine::from_words(&words);
+    let terminal = KEY_TERMINAL.to_owned();
     let action = Action::Cli { line, terminal, typed: Vec::new(), exit: None, prints: Vec::new() };
-    let (mut copy, at) = (of.clone(), Span::from_nanos(at_ns + 1));
+    let mut copy = of.clone();
+    let at = Span::from_nanos(at_ns + 1);
     copy.scenario.timeline.push(Entry {
         id: KEY_TERMINAL.to_owned(),
         when: When::At(at),
@@ -148,7 +150,8 @@ pub(crate) fn way_of_key(of: &RunInput, key: &str, (node, port): (&str, u16), at
     replay.skip_to(at_ns);
     let slot = key_slot(key.as_bytes());
     let holders = holders(slot, &replay.run.view());
-    let (mut requests, end_ns) = (Vec::new(), (at + KEY_PATIENCE).as_nanos());
+    let mut requests = Vec::new();
+    let end_ns = (at + KEY_PATIENCE).as_nanos();
     let is_search = |request: &ClientRequest| request.who == KEY_TERMINAL;
     while replay.now_ns() < end_ns && requests.last().is_none_or(ClientRequest::is_redirected) {
         replay.step(end_ns).into_iter().filter(is_search).for_each(|request| join(&mut requests, request));
@@ -159,7 +162,8 @@ pub(crate) fn way_of_key(of: &RunInput, key: &str, (node, port): (&str, u16), at
 
 /// The slot of a request's first argument, if that is seen to be a key: the node has it, or redirects the request.
 fn slot_of(request: &ClientRequest, world: &dyn WorldView) -> Option<Slot> {
-    let (key, (node, _)) = (request.command.word(1)?, request.hops.last()?);
+    let key = request.command.word(1)?;
+    let (node, _) = request.hops.last()?;
     (request.is_redirected() || world.stored_value(*node, key).is_some()).then(|| key_slot(key))
 }
 

@@ -194,7 +194,8 @@ fn port(log: &Log) -> Option<u16> {
 }
 
 fn shared_moments(ids: &[LoggedId], log: &Log) -> SharedMoments {
-    let (own, port) = (ids.last().copied(), port(log));
+    let own = ids.last().copied();
+    let port = port(log);
     let mut shared = SharedMoments::new();
     for moment in &log.moments {
         let what = match &moment.said {
@@ -242,7 +243,8 @@ fn difference(first: &SharedMoments, second: &SharedMoments) -> Option<LogClock>
         }
     }
     pairs.shared_sort();
-    let (mut best, mut is_spread) = (LogClock::default(), false);
+    let mut best = LogClock::default();
+    let mut is_spread = false;
     for (start, (from_ms, ..)) in pairs.iter().enumerate() {
         let close = &pairs[start..];
         let close =

@@ -55,8 +55,11 @@ pub fn compare(log: &[LogMoment], run: &Summary) -> Vec<Pair> {
     let mut pairs = Vec::new();
     for ((event, node, about), (in_log, in_run)) in times {
         for index in 0..in_log.len().max(in_run.len()) {
-            let (event, node, about) = (event.clone(), node.clone(), about.clone());
-            let (log_ms, run_ms) = (in_log.get(index).copied(), in_run.get(index).copied());
+            let event = event.clone();
+            let node = node.clone();
+            let about = about.clone();
+            let log_ms = in_log.get(index).copied();
+            let run_ms = in_run.get(index).copied();
             pairs.push(Pair { event, node, about, log_ms, run_ms });
         }
     }

@@ -16,7 +16,8 @@ pub(crate) fn faults(night: &Night, outages: &[NodeOutage], timeout_ms: i64) -> 
     for (node, member) in night.members.iter().enumerate() {
         for moment in member.moments() {
             let LogStatement::SlowFork(for_ms) = moment.said else { continue };
-            let (began_ms, ended_ms) = (moment.at_ms - for_ms, moment.at_ms);
+            let began_ms = moment.at_ms - for_ms;
+            let ended_ms = moment.at_ms;
             let is_missed =
                 outages.iter().any(|it| it.subject == node && (began_ms..ended_ms).contains(&it.failed_ms));
             let mut after = member.between(ended_ms, ended_ms + CATCHING_UP_MS).iter();

@@ -30,7 +30,8 @@ pub struct OwnIds {
 pub(crate) fn owners(mut logs: Vec<Log>) -> Vec<(OwnIds, Log)> {
     complete_ids(&mut logs);
     let mut owned: Vec<(OwnIds, Log)> = Vec::new();
-    let (mut by_file, mut by_id) = (BTreeMap::<String, usize>::new(), BTreeMap::<LoggedId, usize>::new());
+    let mut by_file = BTreeMap::<String, usize>::new();
+    let mut by_id = BTreeMap::<LoggedId, usize>::new();
     for log in logs {
         let ids = own_ids(&log);
         let file = without_rotation(&log.name);
@@ -106,7 +107,9 @@ fn deduced(owned: &[(OwnIds, Log)]) -> Option<(usize, LoggedId, bool)> {
         for (index, ids) in &possible {
             let told = owned.iter().flat_map(|(_, other)| witness(&owned[*index].1, other));
             let told: BTreeSet<LoggedId> = told.filter(|id| ids.contains(id)).gather();
-            if let Some(id) = told.first().filter(|_| told.len() == 1) {
+            if let Some(id) = told.first()
+                && told.len() == 1
+            {
                 return Some((*index, *id, is_guessed));
             }
         }

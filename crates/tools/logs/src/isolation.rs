@@ -39,7 +39,8 @@ pub(crate) fn isolations(night: &Night) -> Vec<Isolation> {
 fn of_member(node: usize, member: &NightMember) -> Vec<Isolation> {
     // A process that has not yet seen the cluster work has not lost anything: Valkey logs "minority" while a new node is alone.
     let mut is_joining = false;
-    let (mut found, mut since): (Vec<Isolation>, Option<i64>) = (Vec::new(), None);
+    let mut found: Vec<Isolation> = Vec::new();
+    let mut since: Option<i64> = None;
     let mut failed: BTreeSet<LoggedId> = BTreeSet::new();
     let mut heard_ms = None;
     for moment in member.moments() {

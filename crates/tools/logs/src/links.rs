@@ -71,7 +71,8 @@ fn open_suspicions(
             );
         }
     }
-    let (mut stretches, mut last_ms): (Vec<BTreeMap<NodePair, i64>>, Option<i64>) = (Vec::new(), None);
+    let mut stretches: Vec<BTreeMap<NodePair, i64>> = Vec::new();
+    let mut last_ms: Option<i64> = None;
     let mut ends_ms = Vec::new();
     for (at_ms, (by, subject)) in moments {
         if last_ms.is_none_or(|last_ms| at_ms - last_ms > APART_MS) {

@@ -223,7 +223,8 @@ impl Night {
             let called =
                 names.iter().filter(|(id, _)| member.ids.all.contains(id)).map(|(_, name)| name.clone());
             let mut addresses: BTreeSet<String> = called.gather();
-            let (mut ports, mut ips) = (BTreeSet::new(), BTreeSet::new());
+            let mut ports = BTreeSet::new();
+            let mut ips = BTreeSet::new();
             for moment in member.moments() {
                 match &moment.said {
                     LogStatement::Port(port) => {
@@ -359,7 +360,8 @@ impl Night {
     }
 
     fn note_masters(&mut self, guessed_address: Option<&String>) {
-        let (mut masters, mut sure_pairs) = (Vec::new(), BTreeSet::new());
+        let mut masters = Vec::new();
+        let mut sure_pairs = BTreeSet::new();
         let by_stream =
             |stream: &String| self.members.iter().position(|member| member.streams.contains(stream));
         for (index, member) in self.members.iter().enumerate() {

@@ -127,7 +127,8 @@ fn is_flagged_meanwhile(outage: &NodeOutage, loss: &LostMajority) -> bool {
 fn doubt_short_breaks(faults: &mut [Fault], timeout_ms: i64) {
     for index in 1..faults.len() {
         let (before, after) = faults.split_at_mut(index);
-        let (last, next) = (&mut before[index - 1], &mut after[0]);
+        let last = &mut before[index - 1];
+        let next = &mut after[0];
         let break_ms = next.at_ms - last.until_ms.unwrap_or(i64::MAX);
         if break_ms >= 4 * timeout_ms || !next.nodes.iter().any(|node| last.nodes.contains(node)) {
             continue;

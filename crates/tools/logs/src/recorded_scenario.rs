@@ -134,7 +134,8 @@ fn assumed_end(fault: &Fault, nodes: &str) -> Option<String> {
 
 /// The virtual time of each time of the logs, in ms.
 fn shortened(times: &BTreeSet<i64>, start_ms: i64, assumed: &mut Vec<String>) -> BTreeMap<i64, u64> {
-    let (mut last_ms, mut virtual_ms) = (start_ms, 0);
+    let mut last_ms = start_ms;
+    let mut virtual_ms = 0;
     let mut next = |at_ms: i64| {
         let gap_ms = (at_ms - last_ms).max(0);
         last_ms += gap_ms;
@@ -169,7 +170,8 @@ fn members(night: &Night, at_ms: i64, scenario: &mut Scenario, assumed: &mut Vec
         _ => None,
     });
     let candidates: BTreeSet<usize> = candidates.gather();
-    let (replaced, mut needed) = (replaced_masters(night), masters_with_slots(night));
+    let replaced = replaced_masters(night);
+    let mut needed = masters_with_slots(night);
     needed.extend(replaced.values());
     let (needed, unknown): (Vec<usize>, Vec<usize>) = all()
         .filter(|member| night.is_master(*member, at_ms).is_none())
@@ -204,7 +206,9 @@ fn members(night: &Night, at_ms: i64, scenario: &mut Scenario, assumed: &mut Vec
     let mut left = Vec::new();
     for replica in &replicas {
         let master = night.master_of(*replica, at_ms).or_else(|| replaced.get(replica).copied());
-        if let Some(master) = master.filter(|_| night.master_of(*replica, at_ms).is_none()) {
+        if let Some(master) = master
+            && night.master_of(*replica, at_ms).is_none()
+        {
             assumed.push(format!(
                 "{} is a replica of {}, because it started an election after that node's FAIL",
                 name(replica),
@@ -223,7 +227,8 @@ fn members(night: &Night, at_ms: i64, scenario: &mut Scenario, assumed: &mut Vec
         groups[fewest].push(replica);
     }
     let most = groups.iter().map(Vec::len).max().unwrap_or(0).min(MOST_REPLICAS);
-    let (mut settings, mut order) = (Vec::new(), Vec::new());
+    let mut settings = Vec::new();
+    let mut order = Vec::new();
     for rank in 0..most {
         for (master, group) in groups.iter_mut().enumerate() {
             if group.len() <= rank {

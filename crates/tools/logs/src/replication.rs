@@ -75,7 +75,8 @@ fn reopen(night: &Night, replica: usize, at_ms: i64, known: &[Fault], faults: &m
 
 /// A link that broke and came back. The one line of a link that broke has too many causes for a fault.
 fn cut(night: &Night, replica: usize, moment: &TimedStatement, known: &[Fault]) -> Option<Fault> {
-    let (member, at_ms) = (&night.members[replica], moment.at_ms);
+    let member = &night.members[replica];
+    let at_ms = moment.at_ms;
     let is_silence = moment.said == LogStatement::MasterSilent;
     let master = night.master_of(replica, at_ms - 1);
     // After a failover, a replica can go on replicating from the old master (W-X-5).

@@ -88,7 +88,8 @@ fn head(night: &Night, explanation: &NightExplanation) -> String {
 /// The row of a node, with its role at a time and at the end.
 fn node(night: &Night, index: usize, at_ms: i64) -> Vec<String> {
     let member = &night.members[index];
-    let (first, last) = (night.is_master(index, at_ms), night.is_master(index, i64::MAX));
+    let first = night.is_master(index, at_ms);
+    let last = night.is_master(index, i64::MAX);
     let is_guessed = night.is_role_guessed(index);
     let mut role = match (first, night.master_of(index, at_ms)) {
         (Some(false), Some(master)) if !is_guessed && night.is_master_guessed(index, at_ms) => {

@@ -49,7 +49,8 @@ fn unlogged_failovers(night: &Night) -> Vec<Fault> {
 fn unlogged_failover(night: &Night, master: usize, demotion: &TimedStatement) -> Option<Fault> {
     let LogStatement::Reconfigured(id) = demotion.said else { return None };
     let successor = night.member(id).filter(|node| night.members[*node].log.is_none())?;
-    let (member, at_ms) = (&night.members[master], demotion.at_ms);
+    let member = &night.members[master];
+    let at_ms = demotion.at_ms;
     // A master that loses its last slot to another shard is demoted too, but its successor was not its replica.
     let is_lost = |moment: &TimedStatement| match &moment.said {
         LogStatement::ReplicaLost(address) => night.at_address(address) == Some(successor),

@@ -43,7 +43,8 @@ pub(crate) fn sides(night: &Night, losses: &[LostMajority], known: &[Fault], tim
     let mut order = lost.clone();
     let count = |node: &usize| lost.iter().filter(|other| is_apart(*node, **other)).count();
     order.shared_sort_by_key(|node| (!is_master(node), usize::MAX - count(node), *node));
-    let (mut sides, mut is_open): (Vec<Vec<usize>>, bool) = (Vec::new(), false);
+    let mut sides: Vec<Vec<usize>> = Vec::new();
+    let mut is_open: bool = false;
     for node in order {
         let weight = |side: &Vec<usize>| -> u32 {
             let is_near =
@@ -107,7 +108,8 @@ fn evidence(night: &Night, losses: &[LostMajority], timeout_ms: i64) -> SideEvid
     // After a partition, nodes receive the failure reports of others and mark the nodes that they could not reach.
     let to_ms = ends.clone().max().map_or(i64::MAX, |until_ms| until_ms + timeout_ms);
     let over_ms = ends.min().unwrap_or(i64::MAX);
-    let (mut apart, mut together) = (BTreeSet::new(), BTreeSet::new());
+    let mut apart = BTreeSet::new();
+    let mut together = BTreeSet::new();
     for (index, member) in night.members.iter().enumerate() {
         let mut suspected = BTreeSet::new();
         for moment in member.moments().iter().filter(|moment| (from_ms..=to_ms).contains(&moment.at_ms)) {

@@ -139,7 +139,9 @@ struct Line<'a> {
 impl Line<'_> {
     fn event(&self, word: &'static str, predicate: impl Into<String>) -> StatedEvent {
         let TimedStatement { at_ms, last_ms, count, .. } = *self.moment;
-        let (nodes, predicate, joins) = (vec![self.node], predicate.into(), Joining::Nothing);
+        let nodes = vec![self.node];
+        let predicate = predicate.into();
+        let joins = Joining::Nothing;
         StatedEvent { word, at_ms, last_ms, count, nodes, is_trouble: false, help: "", predicate, joins }
     }
 
@@ -401,7 +403,8 @@ impl Line<'_> {
             LogStatement::Votes(got, needed) => Some(format!(", with {got} of the {needed} votes needed")),
             _ => None,
         });
-        let (votes, until) = (votes.last().unwrap_or_default(), clock(last.at_ms));
+        let votes = votes.last().unwrap_or_default();
+        let until = clock(last.at_ms);
         Some(
             self.event(
                 "election-lost",

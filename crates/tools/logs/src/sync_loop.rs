@@ -120,7 +120,8 @@ impl<'a> View<'a> {
         series: &'a [Attempt<'a>],
     ) -> Option<View<'a>> {
         let is_in_vain = |index: &usize| {
-            let (attempt, next) = (&series[*index], series.get(index + 1));
+            let attempt = &series[*index];
+            let next = series.get(index + 1);
             is_wasted(attempt, next) && {
                 let other_end = address
                     .map_or_else(|| night.master_of(writer, attempt.began_ms), |it| night.at_address(it));
@@ -198,7 +199,8 @@ impl<'a> View<'a> {
     }
 
     fn evidence(&self, night: &Night) -> String {
-        let (name, last) = (&night.members[self.writer].name, clock(self.last_ms()));
+        let name = &night.members[self.writer].name;
+        let last = clock(self.last_ms());
         let of = self.address.map_or(String::new(), |address| format!(" of its replica {address}"));
         let full = self
             .wasted

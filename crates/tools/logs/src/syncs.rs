@@ -21,7 +21,8 @@ type End<'a> = (i64, usize, &'a str);
 /// Each member whose address follows from the requests, with that address. Requests that may be confused are not used, and
 /// neither are those that contradict each other.
 pub(crate) fn addresses(members: &[NightMember]) -> Vec<(usize, String)> {
-    let (mut sent, mut received): (Vec<End<'_>>, Vec<End<'_>>) = (Vec::new(), Vec::new());
+    let mut sent: Vec<End<'_>> = Vec::new();
+    let mut received: Vec<End<'_>> = Vec::new();
     for (index, member) in members.iter().enumerate() {
         let mut master = None;
         for moment in member.moments() {
@@ -37,7 +38,8 @@ pub(crate) fn addresses(members: &[NightMember]) -> Vec<(usize, String)> {
     }
     sent.shared_sort();
     received.shared_sort();
-    let (mut pairs, mut unanswered) = (Vec::new(), Vec::new());
+    let mut pairs = Vec::new();
+    let mut unanswered = Vec::new();
     for &request in &sent {
         match sole_end(&received, request.0) {
             Some(answer) if sole_end(&sent, answer.0).is_some() => pairs.push((request, answer)),
@@ -66,7 +68,8 @@ fn sole_end<'a>(ends: &[End<'a>], at_ms: i64) -> Option<End<'a>> {
 
 /// The requests between two nodes whose clocks differ: the same offset shows on two separate occasions.
 fn pairs_with_clock_offset<'a>(sent: &[End<'a>], received: &[End<'a>]) -> Vec<(End<'a>, End<'a>)> {
-    let (mut firsts, mut pairs) = (BTreeMap::new(), Vec::new());
+    let mut firsts = BTreeMap::new();
+    let mut pairs = Vec::new();
     for &request in sent {
         let answers = near(received, request.0, MOST_OFFSET_MS);
         for &answer in answers.iter().take_while(|_| answers.len() <= MOST_CANDIDATES) {

@@ -32,7 +32,8 @@ impl TraceFormat {
         if TraceFormat::of(path) != TraceFormat::Ndjson {
             return None;
         }
-        let (name, ending) = (path.file_name()?.to_string_lossy().to_lowercase(), ending(path));
+        let name = path.file_name()?.to_string_lossy().to_lowercase();
+        let ending = ending(path);
         if matches!(ending.as_str(), "ndjson" | "jsonl") {
             return None;
         }

@@ -108,7 +108,8 @@ impl<W: Write> PerfettoTrace<W> {
             return;
         }
         self.arrows += 1;
-        let (kind, arrow) = (packet.kind.name(), self.arrows);
+        let kind = packet.kind.name();
+        let arrow = self.arrows;
         let lost = if packet.arrives_ns.is_none() { ", held up or lost" } else { "" };
         let name = format!("{kind} to {}{lost}", self.names.place(packet.to));
         let track = self.nodes[packet.from.index()].messages(&mut self.writer, is_heartbeat);
@@ -122,7 +123,9 @@ impl<W: Write> PerfettoTrace<W> {
 
     /// The tracks of a client, created when it is first seen.
     fn client(&mut self, client: u32) -> &mut ClientTracks {
-        let (writer, run, names) = (&mut self.writer, self.run, &self.names);
+        let writer = &mut self.writer;
+        let run = self.run;
+        let names = &self.names;
         self.clients.entry(client).or_insert_with(|| {
             let own = writer.track(Some(run), rank::CLIENTS, &names.client(client));
             let counts = [(1, "answered"), (2, "failed")]
@@ -138,7 +141,8 @@ impl<W: Write> PerfettoTrace<W> {
         for client in known {
             let counts = ended.get(&client).copied().unwrap_or_default();
             let tracks = self.client(client);
-            let (own, last) = (tracks.counts, std::mem::replace(&mut tracks.last, counts));
+            let own = tracks.counts;
+            let last = std::mem::replace(&mut tracks.last, counts);
             for index in 0..2 {
                 if counts[index] != last[index] {
                     self.writer.count(own[index], now_ns.saturating_sub(SAMPLE_NS), counts[index]);

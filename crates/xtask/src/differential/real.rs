@@ -61,7 +61,8 @@ impl ServerProgram {
 /// Starts a master, gives it all slots, and waits until it serves them.
 pub(super) fn start_master(program: &ServerProgram) -> Result<RealServer, String> {
     let port = free_ports(1);
-    let (bus_port, databases) = ((port + BUS_OFFSET).to_string(), super::DATABASES.to_string());
+    let bus_port = (port + BUS_OFFSET).to_string();
+    let databases = super::DATABASES.to_string();
     let mut options = vec!["--appendonly", "no", "--repl-diskless-sync-delay", "0"];
     options.extend(["--enable-debug-command", "yes", "--cluster-port", &bus_port]);
     if program.is_standalone {

@@ -153,7 +153,9 @@ impl Simulated {
     /// Calls the node, and returns the answers to its effects.
     fn let_act(&mut self, act: impl FnOnce(&mut Node, &mut Context<'_>)) -> Vec<Input> {
         let mut effects = Effects::new();
-        let (now_ms, registry, chance) = (self.now_ms, &mut self.registry, &mut self.dice);
+        let now_ms = self.now_ms;
+        let registry = &mut self.registry;
+        let chance = &mut self.dice;
         act(&mut self.node, &mut Context::new(now_ms, registry, chance, &mut effects));
         let drained: Vec<Effect> = effects.drain().collect();
         drained.into_iter().filter_map(|effect| self.apply(effect)).collect()

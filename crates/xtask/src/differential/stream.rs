@@ -30,7 +30,8 @@ impl Propagated {
         simulated: &mut Simulated,
     ) -> Result<Propagated, String> {
         let greeting = ["REPLCONF listening-port 1", "REPLCONF capa eof capa psync2"].map(words);
-        let (synchronise, acknowledge) = (words("PSYNC ? -1"), words("REPLCONF ACK 0"));
+        let synchronise = words("PSYNC ? -1");
+        let acknowledge = words("REPLCONF ACK 0");
         let mut real = RedisClient::connect(server.port)?;
         for command in &greeting {
             real.ask(command)?;

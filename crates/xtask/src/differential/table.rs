@@ -14,7 +14,8 @@ const SUBCOMMANDS: usize = 9;
 pub(super) fn compare(sides: &mut CommandSides) -> Result<(usize, Vec<String>), String> {
     let [ours, theirs] = sides.ask_both(&Command::new(["COMMAND", "LIST"]))?;
     let names: BTreeSet<String> = elements(ours).chain(elements(theirs)).map(|it| it.to_string()).collect();
-    let (mut compared, mut differences) = (0, Vec::new());
+    let mut compared = 0;
+    let mut differences = Vec::new();
     for name in names {
         let [ours, theirs] = sides.ask_both(&Command::new(["COMMAND", "INFO", &name]))?.map(|reply| {
             elements(without_notes(&reply)).flat_map(elements).take(SUBCOMMANDS).collect::<Vec<Reply>>()

@@ -141,7 +141,8 @@ impl FaultCase {
         }
         if self.fault == MeasuredFault::Kill9Twice {
             (scenario.cluster.masters, scenario.cluster.replicas) = (5, 2);
-            let (id, action) = ("other".to_owned(), Action::Crash(Target::Node("n2".to_owned())));
+            let id = "other".to_owned();
+            let action = Action::Crash(Target::Node("n2".to_owned()));
             scenario.timeline.push(Entry { id, when: When::At(at), action, must_fire: true });
         }
         if !matches!(self.fault, MeasuredFault::Kill9 | MeasuredFault::Kill9Twice | MeasuredFault::Sigstop) {

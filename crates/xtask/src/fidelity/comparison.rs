@@ -52,7 +52,8 @@ impl FigureComparison {
     /// Simulated by measured: of the medians, or of the means.
     pub(crate) fn ratio(&self) -> Option<f64> {
         let middle = |sample: &Sample| if self.mark == Mark::Mean { sample.mean() } else { sample.median() };
-        let (simulated, measured) = (middle(&self.simulated)?, middle(&self.measured)?);
+        let simulated = middle(&self.simulated)?;
+        let measured = middle(&self.measured)?;
         (measured != 0.0).then(|| simulated / measured)
     }
 
@@ -106,7 +107,8 @@ mod tests {
     use super::*;
 
     fn line(simulated: f64, measured: &[f64], mark: Mark) -> FigureComparison {
-        let (title, figure) = (String::new(), String::new());
+        let title = String::new();
+        let figure = String::new();
         let simulated = Sample::new(vec![simulated; 3]);
         FigureComparison { title, figure, simulated, measured: Sample::new(measured.to_vec()), mark }
     }

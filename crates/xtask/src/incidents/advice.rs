@@ -82,7 +82,8 @@ impl Repair {
     /// The conditions in the title: each node, and whether it must have data or else be gone for good.
     pub(super) fn conditions(&self) -> Vec<(&str, bool)> {
         let text = self.title.split_once("(only if ").map_or("", |(_, conditions)| conditions);
-        let (mut conditions, mut named) = (Vec::new(), Vec::new());
+        let mut conditions = Vec::new();
+        let mut named = Vec::new();
         for word in text.split([' ', ',']) {
             match word {
                 "takes" | "take" | "does" | "do" => named.clear(),

@@ -33,7 +33,8 @@ pub(super) fn afflict(patient: &mut Patient, random: &mut Stream) -> bool {
     if running.is_empty() {
         return true;
     }
-    let (node, (commands, allows_repair)) = (pick(random, &running), pick(random, &AILMENTS));
+    let node = pick(random, &running);
+    let (commands, allows_repair) = pick(random, &AILMENTS);
     for command in commands {
         match *command {
             FULL_DISK => patient.act(json!({ "disk": { "node": node, "full": true } })),

@@ -138,7 +138,8 @@ impl Patient {
         let running = self.running();
         running.iter().for_each(|node| _ = self.ask(node, "SAVE"));
         self.note_ids();
-        let (damage, node) = (pick(random, &DAMAGES), pick(random, &self.nodes));
+        let damage = pick(random, &DAMAGES);
+        let node = pick(random, &self.nodes);
         let down: Vec<String> =
             self.disks.keys().filter(|node| !self.gone.contains(*node)).cloned().collect();
         let victim = if down.is_empty() { node.clone() } else { pick(random, &down) };
@@ -210,7 +211,8 @@ impl Patient {
     /// both ends may drop their marks. Returns the source and the target.
     pub(super) fn begin_migration(&mut self, random: &mut Stream, damage: &str) -> Option<(String, String)> {
         let tag = random.below(TAGS);
-        let (slot, source) = (key_slot(tag.to_string().as_bytes()), self.owner_of(&tag.to_string()));
+        let slot = key_slot(tag.to_string().as_bytes());
+        let source = self.owner_of(&tag.to_string());
         let masters =
             self.cluster.nodes().into_iter().filter(|node| !node.slots.is_empty()).map(|node| node.name);
         let targets: Vec<String> = masters.filter(|name| Some(name) != source.as_ref()).collect();
@@ -307,7 +309,9 @@ impl Patient {
             let key = (TAGS..200)
                 .map(|tag| format!("{{{tag}}}"))
                 .find(|it| node.slots.contains(key_slot(it.as_bytes())));
-            if let Some(key) = key.filter(|_| !self.disks.contains_key(&node.name)) {
+            if let Some(key) = key
+                && !self.disks.contains_key(&node.name)
+            {
                 let reply = self
                     .cluster
                     .command(&node.name, ["SET", &key, "1", "XX"])

@@ -70,7 +70,8 @@ pub(super) fn judge(servers: &Servers, seed: u64) -> Result<Score, String> {
     let Some(repair) = repairs.iter().find(|repair| operator.can_follow(repair)) else {
         return Ok(if repairs.is_empty() { Score::NoRepairOffered } else { Score::NoConditionHolds });
     };
-    let (announced, before) = (operator.announced_losses(repair), operator.keys_that_are_not_lost());
+    let announced = operator.announced_losses(repair);
+    let before = operator.keys_that_are_not_lost();
     let running = operator.patient.running().into_iter();
     let saved: Vec<(String, Keys)> =
         running.map(|node| (node.clone(), operator.patient.keys_of(&node))).collect();

@@ -41,7 +41,8 @@ struct Inferred<'a> {
 }
 
 pub(super) fn judge(servers: &Servers, seed: u64, reuses_logs: bool) -> Result<Score, String> {
-    let (night, folder) = (Night::generate(seed), format!("logs-{seed}"));
+    let night = Night::generate(seed);
+    let folder = format!("logs-{seed}");
     if !(reuses_logs && folder_of(&folder).join("scenario.json").exists()) {
         write_logs(&night, servers, seed, &folder)?;
     }

@@ -178,7 +178,10 @@ impl Chance for Choices<'_> {
         if !self.heartbeats.contains_key(&link) {
             self.add_new_links(table);
         }
-        let Some((socket, count)) = self.heartbeats.get(&link).filter(|_| is_first) else { return };
+        let Some((socket, count)) = self.heartbeats.get(&link) else { return };
+        if !is_first {
+            return;
+        }
         let picked = self.packets.gossip.get(socket).and_then(|heartbeats| heartbeats.get(*count));
         let known = picked.into_iter().flatten().filter(|node| table.knows(**node));
         nodes.iter_mut().zip(known).for_each(|(place, node)| *place = node.0);

@@ -30,7 +30,9 @@ pub(super) fn compare(transcript: &Transcript, behaviour: Behaviour, release: Re
     if transcript.turns.is_empty() {
         return Outcome { host_name: transcript.host_name.clone(), ..Outcome::default() };
     }
-    let (mut registry, mut choices, mut sent) = (Registry::new(), PacketChoices::default(), BTreeMap::new());
+    let mut registry = Registry::new();
+    let mut choices = PacketChoices::default();
+    let mut sent = BTreeMap::new();
     for (socket, packets) in &transcript.sent {
         let decode = |bytes| codec::decode(bytes, &mut registry).ok();
         let messages: Vec<_> = packets.iter().map(|packet| &*packet.bytes).map(decode).collect();
@@ -173,8 +175,8 @@ impl<'a> Replay<'a> {
             self.take_event(event, index, now_ms)?;
         }
         // Only the server reads the snapshot, so the model gets the open slots that the server has afterwards.
-        if let Some(state) =
-            turn.state.as_ref().filter(|_| turn.log.contains("Loading RDB produced by") || was_loading)
+        if let Some(state) = turn.state.as_ref()
+            && (turn.log.contains("Loading RDB produced by") || was_loading)
         {
             self.step(now_ms, Step::SnapshotSlots(&open_slots_of(state)))?;
         }
@@ -247,7 +249,8 @@ impl<'a> Replay<'a> {
     }
 
     fn boot(&mut self, now_ms: i64) -> Result<(), Stop> {
-        let (mut effects, server) = (Effects::new(), self.server);
+        let mut effects = Effects::new();
+        let server = self.server;
         let cx = &mut Context::new(now_ms, &mut self.registry, &mut self.choices, &mut effects);
         let model = Standalone::boot(
             self.settings.clone(),
@@ -309,7 +312,8 @@ impl<'a> Replay<'a> {
         now_ms: i64,
         act: impl FnOnce(&mut Standalone, &mut Context<'_>) -> T,
     ) -> Result<T, Stop> {
-        let (model, mut effects) = (self.model.as_mut().expect("the model has booted"), Effects::new());
+        let model = self.model.as_mut().expect("the model has booted");
+        let mut effects = Effects::new();
         let cx = &mut Context::new(now_ms, &mut self.registry, &mut self.choices, &mut effects);
         let result = act(model, cx);
         let exit = model.exit_cause();

@@ -76,7 +76,8 @@ fn binary_differs_from_a_model_without_a_safeguard() {
 fn binary_runs_the_same_while_it_is_recorded() {
     for binary in binaries() {
         let (_, recorded) = record_run(&binary, &failover(), 1).expect("the run ends");
-        let (servers, options) = (Servers::default().on_all_nodes(binary), Options::seeded(1));
+        let servers = Servers::default().on_all_nodes(binary);
+        let options = Options::seeded(1);
         let plain = rcsim_runner::run_with_servers(&failover(), &options, &servers, &|| true, &mut ());
         assert_eq!(recorded.fingerprint, plain.expect("the run ends").0.fingerprint);
     }

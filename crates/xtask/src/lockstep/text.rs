@@ -48,9 +48,14 @@ pub(super) fn packet_lines(message: &Message, registry: &Registry) -> Vec<String
 fn heartbeat_lines(heartbeat: &Heartbeat, registry: &Registry) -> Vec<String> {
     let entries = heartbeat.gossip.iter().map(|entry| {
         let card = registry.card_of(entry.card);
-        let (id, address) = (registry.id(card.node), registry.address_of(card.address));
-        let (ip, port, cport, flags) = (address.ip_text(), address.port, address.cport, card.flags);
-        let (ping, pong) = (entry.ping_sent, entry.pong_received);
+        let id = registry.id(card.node);
+        let address = registry.address_of(card.address);
+        let ip = address.ip_text();
+        let port = address.port;
+        let cport = address.cport;
+        let flags = card.flags;
+        let ping = entry.ping_sent;
+        let pong = entry.pong_received;
         format!("gossip {id} {ip}:{port}@{cport} {flags} ({}) ping {ping} pong {pong}", flags.0)
     });
     let mut lines: Vec<String> = entries.collect();

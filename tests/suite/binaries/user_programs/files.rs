@@ -32,7 +32,8 @@ fn only_a_persistent_program_finds_its_files_after_a_crash() {
             dprintf(1, "%d", ++*(char *)mmap(0, 1, PROT_READ | PROT_WRITE, MAP_SHARED, file, 0));
             sleep(3);
         }"#;
-    let (program, crash) = (Program::compile(source, &[]), r#"{ "at": "2s", "crash": "app", "for": "1s" }"#);
+    let program = Program::compile(source, &[]);
+    let crash = r#"{ "at": "2s", "crash": "app", "for": "1s" }"#;
     for (keys, starts) in [("", "1"), (r#""persistent": true,"#, "2")] {
         let engine = run(&[&program.entry("", keys), crash]);
         assert_eq!(results(&engine)[1], (starts.to_owned(), Some(0)));

@@ -36,7 +36,8 @@ pub(super) fn measure(
         [] => proofs::PROOFS.iter().map(|proof| proof.rules.iter().copied().collect()).collect(),
         rules => rules.iter().map(|rule| RuleSet::from_iter([*rule])).collect(),
     };
-    let (mut times, mut printed) = (Vec::new(), Ok(()));
+    let mut times = Vec::new();
+    let mut printed = Ok(());
     search.run_all(&subjects, control, &mut |result| {
         times.extend(result.found.is_some().then_some(result.time));
         if printed.is_ok() {
@@ -60,7 +61,8 @@ pub(super) fn measure(
 }
 
 fn print(result: &BlindResult, format: AblateFormat, terminal: &Terminal) -> Result<(), CommandError> {
-    let (runs, seconds) = (result.runs, result.time.as_secs_f64());
+    let runs = result.runs;
+    let seconds = result.time.as_secs_f64();
     let found = result.found.as_ref().map(|(seed, found)| (seed, &found.signature.id));
     let rules: Vec<&str> = result.rules.iter().map(Rule::name).collect();
     match format {

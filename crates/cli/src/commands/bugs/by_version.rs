@@ -47,7 +47,9 @@ pub(super) fn left_with(
         terminal.warning(&warning);
     }
     let mut sets = vec![set];
-    if let Some(version) = version.filter(|_| sets[0].len() > 1) {
+    if let Some(version) = version
+        && sets[0].len() > 1
+    {
         sets.push(vec![(VERSION_PATH, version.name())]);
     }
     let Some(shown) = run(&sets)? else { return interrupted(terminal) };
@@ -136,7 +138,8 @@ fn version_table(shown: &ShownBugs) -> String {
         });
         // What follows a colon is an explanation, which `rcsim lookup W-ID` has.
         let cured = bug.fix.split_once(':').map_or(bug.fix, |(version, _)| version);
-        let (code, seen) = (bug.code(), seen::describe(bug));
+        let code = bug.code();
+        let seen = seen::describe(bug);
         rows.push(
             [code.as_str()]
                 .into_iter()

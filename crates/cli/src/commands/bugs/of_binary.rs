@@ -42,7 +42,8 @@ pub(super) fn try_bugs(
     let binary = servers::open(path)?;
     let version = rcsim_runner::closest_version(&*binary);
     let record = BinaryRecord::sorted(std::iter::once((None, binary.identity()))).remove(0);
-    let (mut rows, mut trials) = (Vec::new(), Vec::new());
+    let mut rows = Vec::new();
+    let mut trials = Vec::new();
     for bug in bugs {
         let (reason, run) = match prepare(bug, version, path, arguments.seeds) {
             Ok((trial, run)) => {
@@ -53,7 +54,8 @@ pub(super) fn try_bugs(
         };
         rows.push(Row { bug, answer: TrialAnswer::CannotTell(reason), run });
     }
-    let (spinner, mut done) = (Spinner::new("running the scenarios of the bugs", terminal), 0);
+    let spinner = Spinner::new("running the scenarios of the bugs", terminal);
+    let mut done = 0;
     let servers = Servers::default().on_all_nodes(binary);
     run_trials(&trials, &servers, (arguments.parallel.jobs(), interrupt::flag()), &mut |index, answer| {
         rows.iter_mut().find(|row| row.bug == trials[index].bug).expect("each trial has a row").answer =
@@ -167,7 +169,9 @@ fn report(binary: &BinaryRecord, version: Version, rows: &[Row]) -> String {
             }
             TrialAnswer::CannotTell(reason) => in_line(reason).into_owned(),
         };
-        let (id, word, title) = (row.bug.code(), row.word(), row.bug.title);
+        let id = row.bug.code();
+        let word = row.word();
+        let title = row.bug.title;
         writeln!(text, "{id:<7} {word:<12} {title}\n{:21}{evidence}", "").expect("text");
         if row.should_be_absent(version) {
             writeln!(text, "{:21}{version} should not have this bug", "").expect("text");

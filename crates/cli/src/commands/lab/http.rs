@@ -51,7 +51,8 @@ impl Response {
 /// # Errors
 /// The refusal; `None` if the client has closed the connection, or sends nothing.
 pub(super) fn read(stream: &mut TcpStream) -> Result<HttpRequest, Option<Response>> {
-    let (watch, mut bytes) = (Stopwatch::start(), Vec::new());
+    let watch = Stopwatch::start();
+    let mut bytes = Vec::new();
     stream.set_read_timeout(Some(WAIT)).map_err(|_| None)?;
     stream.set_write_timeout(Some(WAIT)).map_err(|_| None)?;
     let mut more = |bytes: &mut Vec<u8>| {
@@ -142,7 +143,8 @@ pub(super) fn write(mut stream: TcpStream, response: &Response, policy: &str) {
     let written = stream.write_all(head.as_bytes()).and_then(|()| stream.write_all(response.body.as_bytes()));
     let closed = written.and_then(|()| stream.shutdown(Shutdown::Write));
     if closed.is_ok() && stream.set_read_timeout(Some(FAREWELL)).is_ok() {
-        let (watch, mut rest) = (Stopwatch::start(), [0; 16 * 1024]);
+        let watch = Stopwatch::start();
+        let mut rest = [0; 16 * 1024];
         while watch.millis() < READ_MS && stream.read(&mut rest).is_ok_and(|count| count > 0) {}
     }
 }

@@ -92,8 +92,8 @@ impl Worker {
         command.args(["lab", "--worker"]).env_remove("RCSIM_DIE_WITH_PARENT");
         let mut child =
             command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
-        let (mut output, (sender, answers)) =
-            (BufReader::new(child.stdout.take().expect("it is piped")), channel());
+        let mut output = BufReader::new(child.stdout.take().expect("it is piped"));
+        let (sender, answers) = channel();
         in_background(move || {
             let mut line = String::new();
             // A line without its end is from a worker that has died.

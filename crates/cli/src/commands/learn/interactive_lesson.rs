@@ -73,7 +73,9 @@ impl<'r> InteractiveLesson<'r> {
         let scenario = if is_changed { without_words(scenario) } else { scenario };
         // Draw the random faults now, because they must not change if the run gets longer.
         let now = Position::new(rcsim_runner::plan(&scenario, seed), seed);
-        let (before, answered, unread) = (Vec::new(), BTreeSet::new(), Vec::new());
+        let before = Vec::new();
+        let answered = BTreeSet::new();
+        let unread = Vec::new();
         Ok(InteractiveLesson { terminal, is_changed, seed, now, before, answered, unread })
     }
 

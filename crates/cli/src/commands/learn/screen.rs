@@ -45,7 +45,8 @@ impl Screen {
     pub(super) fn cut(&self, mut paragraphs: Vec<Paragraph>) -> (Vec<Paragraph>, Vec<Paragraph>) {
         paragraphs.retain(|paragraph| !paragraph.is_empty());
         let Some(rows) = self.rows else { return (paragraphs, Vec::new()) };
-        let (mut used, mut fitting) = (0, 0);
+        let mut used = 0;
+        let mut fitting = 0;
         for paragraph in &paragraphs {
             let next = used + usize::from(fitting > 0) + self.height(paragraph);
             if next > rows {
@@ -65,7 +66,8 @@ impl Screen {
         let left = rows.saturating_sub(used + usize::from(!paragraphs.is_empty()));
         let is_too_long = rest.first().is_some_and(|first| self.height(first) > rows);
         if is_too_long && (paragraphs.is_empty() || left >= FEWEST_ROWS) {
-            let (mut height, mut count) = (0, 0);
+            let mut height = 0;
+            let mut count = 0;
             for line in &rest[0] {
                 height += self.height(std::slice::from_ref(line));
                 if height > left {

@@ -83,8 +83,10 @@ mod tests {
     #[test]
     fn a_long_list_fits_on_a_screen_and_the_whole_one_into_its_width() {
         for catalogue in Catalogue::value_variants().iter().copied() {
-            let (entries, useful) = (entries(catalogue), most_useful(catalogue));
-            let (short, whole) = (list(catalogue, &entries, false, 80), list(catalogue, &entries, true, 80));
+            let entries = entries(catalogue);
+            let useful = most_useful(catalogue);
+            let short = list(catalogue, &entries, false, 80);
+            let whole = list(catalogue, &entries, true, 80);
             let has = |text: &str, id: &str| text.lines().any(|line| line.split(' ').next() == Some(id));
             assert!(useful.iter().all(|id| has(&short, id)), "{short}");
             assert!(useful.is_empty() || (short.lines().count() < 24 && short.contains("--all")), "{short}");

@@ -102,7 +102,8 @@ impl BookRule {
 
 /// Replaces each link by its text, and removes bold marks outside of code.
 pub(super) fn without_markup(line: &str) -> String {
-    let (mut plain, mut rest) = (String::new(), line);
+    let mut plain = String::new();
+    let mut rest = line;
     while let Some((before, after)) = rest.split_once("](")
         && let Some((head, label)) = before.rsplit_once('[')
         && let Some((_, tail)) = after.split_once(')')

@@ -28,7 +28,8 @@ pub(crate) fn formed(imported: &Scenario, seed: u64) -> Result<Scenario, String>
     }
     let each = replicas.len() / masters.len().max(1);
     if each * masters.len() != replicas.len() {
-        let (masters, replicas) = (masters.len(), replicas.len());
+        let masters = masters.len();
+        let replicas = replicas.len();
         return Err(format!(
             "{masters} masters with {replicas} replicas cannot be served: every master needs the same \
              number of replicas"

@@ -34,7 +34,8 @@ struct Signs {
 impl Watchdog {
     /// Starts watching. `until_eof`: the end of standard input ends the command.
     pub(super) fn start(until_eof: bool, terminal: &Terminal) -> Watchdog {
-        let (watchdog, terminal) = (Watchdog::default(), terminal.clone());
+        let watchdog = Watchdog::default();
+        let terminal = terminal.clone();
         let signs = Arc::clone(&watchdog.0);
         in_background(move || {
             let exit = signs.wait_until_stuck(until_eof);

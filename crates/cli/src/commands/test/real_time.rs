@@ -91,17 +91,20 @@ impl<'a> RealTime<'a> {
         let nodes = Vec::from_iter(gateway.node_addresses().iter().map(|(_, address)| address.to_string()));
         let started = ChildProcess::start_with(&words[0], &words[1..], &[("RCSIM_NODES", &nodes.join(","))]);
         let (mut child, pipes) = started.map_err(|error| format!("cannot start {}: {error}", words[0]))?;
-        let ((sender, printed), watch) = (mpsc::channel(), Stopwatch::start());
+        let (sender, printed) = mpsc::channel();
+        let watch = Stopwatch::start();
         drop(pipes.input);
         forward(pipes.output, false, sender.clone());
         forward(pipes.errors, true, sender);
         let now_ns = |gateway: &Gateway| gateway.simulation().now().as_nanos();
-        let (started_ns, mut output) = (now_ns(gateway), Vec::new());
+        let started_ns = now_ns(gateway);
+        let mut output = Vec::new();
         while !child.has_exited() && watch.millis() < limit_ms as f64 && go_on() {
             gateway.turn_within(TURN).map_err(|error| error.to_string())?;
             output.extend(printed.try_iter().map(|said| Said { at_ns: now_ns(gateway), ..said }));
         }
-        let (has_exited, at_ns) = (child.has_exited(), now_ns(gateway));
+        let has_exited = child.has_exited();
+        let at_ns = now_ns(gateway);
         let ended = child
             .end()
             .filter(|_| has_exited)
@@ -122,7 +125,8 @@ impl Venue for RealTime<'_> {
     }
 
     fn run(&self, scenario: &Scenario, _: Extent, go_on: GoOn<'_>) -> Result<Observed, String> {
-        let (seed, port) = (scenario.seed.unwrap_or(1), self.port.unwrap_or(0));
+        let seed = scenario.seed.unwrap_or(1);
+        let port = self.port.unwrap_or(0);
         let opened = Gateway::open(scenario, seed, port, Pace::times(1).with_machine_date());
         let mut gateway = opened.map_err(|error| error.to_string())?;
         let limit_ms = match self.calm_ms.load(Ordering::Relaxed) {
@@ -196,7 +200,8 @@ pub(super) fn replay(venue: &dyn Venue, terminal: &Terminal) -> Result<Exit, Com
     let output = run.summary.programs.last().map(ProgramRun::shown).unwrap_or_default();
     let output = rcsim_report::secrets::Secrets::of(&run.summary).masked(&output);
     let requests = rcsim_report::requests::around_fault(&run.summary, super::LAST_LINES).join("\n");
-    let (word, code) = (verdict_word(verdict), verdict.exit_code());
+    let word = verdict_word(verdict);
+    let code = verdict.exit_code();
     terminal.result(&in_lines(&format!(
         "{output}\n{requests}\n\nverdict: {word} (exit code {code}): {reason}\n"
     )))?;

@@ -41,13 +41,17 @@ fn sorted(mut command: Command) -> Command {
         for (position, long) in options.iter().enumerate() {
             let option = command.get_arguments().find(|it| it.get_long() == Some(long));
             // The runs of `shrink` belong to no exhaustive search.
-            let Some(option) = option.filter(|_| (name.as_str(), *long) != ("shrink", "runs")) else {
+            let Some(option) = option else {
                 continue;
             };
+            if (name.as_str(), *long) == ("shrink", "runs") {
+                continue;
+            }
             // Commands share their scenario options, and keep accepting those that they have no use for.
             let is_useless =
                 (name == "learn" && heading == COMPOSE) || (*long == "include-bug" && !takes_binary);
-            let (id, is_hidden) = (option.get_id().clone(), option.is_hide_set() || is_useless);
+            let id = option.get_id().clone();
+            let is_hidden = option.is_hide_set() || is_useless;
             // This also moves the option to the end, which puts the headings in order.
             command = command.mut_arg(id, |it| {
                 it.help_heading(heading)

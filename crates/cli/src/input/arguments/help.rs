@@ -116,7 +116,9 @@ fn examples(text: &str, width: usize) -> String {
 /// clap lists all commands under one heading, so the groups are written into the layout as text.
 fn grouped_commands(root: &Command, width: usize) -> String {
     let longest = root.get_subcommands().map(|command| command.get_name().len()).max().unwrap_or(0);
-    let (mut text, bold, indent) = (String::new(), Style::new().bold(), " ".repeat(longest + 4));
+    let mut text = String::new();
+    let bold = Style::new().bold();
+    let indent = " ".repeat(longest + 4);
     for (group, names) in GROUPS {
         writeln!(text, "{}", heading(group)).expect("text");
         for name in names {

@@ -127,7 +127,8 @@ pub(crate) struct CompareArguments {
 impl CompareArguments {
     /// The options of one combination: each varied value becomes a `--set` or a `--server`.
     pub(crate) fn of_variant(&self, values: &[(String, String)]) -> (ScenarioArguments, ServerArguments) {
-        let (mut common, mut servers) = (self.common.clone(), self.servers.clone());
+        let mut common = self.common.clone();
+        let mut servers = self.servers.clone();
         for (path, value) in values {
             match ServerChoice::of_varied(path, value) {
                 None => common.set.push((path.clone(), value.clone())),

@@ -31,7 +31,8 @@ pub(super) fn rule(name: &str) -> Result<Rule, String> {
 }
 
 pub(super) fn event(name: &str) -> Result<String, String> {
-    let (name, names) = (plain(name), event_names());
+    let name = plain(name);
+    let names = event_names();
     if names.contains(&name.as_str()) {
         return Ok(name);
     }
@@ -73,7 +74,9 @@ pub(super) fn assignment(text: &str) -> Result<(String, String), String> {
 
 /// The values of one `--vary`. A comma within quotes or brackets belongs to its value.
 pub(crate) fn listed_values(text: &str) -> Vec<String> {
-    let (mut depth, mut is_quoted, mut is_escaped) = (0_usize, false, false);
+    let mut depth = 0_usize;
+    let mut is_quoted = false;
+    let mut is_escaped = false;
     let separates = |letter: char| {
         match letter {
             _ if is_escaped => is_escaped = false,

@@ -94,7 +94,8 @@ fn measure(
             "{name} has random faults of its own; leave out --default-faults"
         )));
     }
-    let (options, interrupted) = (Options { keep: Keep::Story, ..Options::seeded(1) }, interrupt::flag());
+    let options = Options { keep: Keep::Story, ..Options::seeded(1) };
+    let interrupted = interrupt::flag();
     let go_on = || !interrupted.load(Ordering::Relaxed);
     let servers = servers::for_scenario(servers, &calm)?;
     let (run, _) = rcsim_runner::run_with_servers(&calm, &options, &servers, &go_on, &mut ())?;

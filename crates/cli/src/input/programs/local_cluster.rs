@@ -29,7 +29,8 @@ pub(super) fn move_to_localhost(
         )));
     }
     let names = scenario.node_names();
-    let (count, highest) = (names.len(), HIGHEST_PORT + 1 - names.len());
+    let count = names.len();
+    let highest = HIGHEST_PORT + 1 - names.len();
     if usize::from(first) > highest {
         return Err(CommandError::Message(format!(
             "--port {first} leaves no room for {count} nodes and their bus ports; give at most {highest}"
@@ -72,7 +73,10 @@ fn obstacle(scenario: &Scenario, source: &ScenarioSource) -> Option<String> {
 
 /// Lets programs reach the published ports of a compose file.
 pub(super) fn publish_ports(scenario: &mut Scenario, source: &ScenarioSource) {
-    let Some(imported) = source.imported.as_ref().filter(|_| scenario.runs_programs()) else { return };
+    let Some(imported) = source.imported.as_ref() else { return };
+    if !scenario.runs_programs() {
+        return;
+    }
     for node in &mut scenario.cluster.nodes {
         node.published
             .extend(imported.local_ports.iter().filter(|(name, _)| *name == node.name).map(|(_, port)| port));
@@ -89,7 +93,8 @@ pub(super) fn wait_for_compose(
     let Some((alone, imported)) = alone.zip(source.imported.as_mut().filter(|it| it.is_compose)) else {
         return Ok(());
     };
-    let (name, cluster) = (&source.name, &alone.cluster);
+    let name = &source.name;
+    let cluster = &alone.cluster;
     if !common.compose.has_real_passwords() {
         check_passwords(name, cluster, terminal)?;
     }

@@ -69,7 +69,9 @@ pub(crate) fn of_fuzzer_file(
     terminal: &Terminal,
 ) -> Result<ScenarioSource, CommandError> {
     let (mut imported, diagnostics) = import_fuzzer(&source.text, &source.name);
-    if let Some(imported) = imported.as_mut().filter(|_| !arguments.has_real_passwords()) {
+    if let Some(imported) = imported.as_mut()
+        && !arguments.has_real_passwords()
+    {
         imported.replace_passwords(&arguments.changes);
     }
     scenario_text(source, (imported, diagnostics), false, terminal)

@@ -28,7 +28,8 @@ impl Draft {
             Err(error) if error.kind() == ErrorKind::NotFound => None,
             file => Some(file?.metadata()?),
         };
-        let (mut drafts, folder) = (drafts(), target.parent().unwrap_or(target));
+        let mut drafts = drafts();
+        let folder = target.parent().unwrap_or(target);
         let file =
             match (Builder::new().prefix(".rcsim-").make_in(folder, |path| File::create_new(path)), old) {
                 (Err(error), Some(_)) if is_fixed_in_folder(&error) => NamedTempFile::new()?,

@@ -65,7 +65,8 @@ impl Block {
 
 /// Finds the blocks that have commands or directives. An error begins with its line number.
 pub(super) fn parse(page: &str) -> Result<Vec<Block>, String> {
-    let (mut blocks, mut directives) = (Vec::new(), Vec::new());
+    let mut blocks = Vec::new();
+    let mut directives = Vec::new();
     let mut end = 0;
     let mut lines = (1..).zip(page.split_inclusive('\n')).map(|(number, line)| {
         end += line.len();

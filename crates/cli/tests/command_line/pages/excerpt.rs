@@ -30,7 +30,8 @@ pub(super) fn select(parts: &str, text: &str) -> Result<String, String> {
             shown.insert(index);
         }
     }
-    let (mut excerpt, mut next) = (String::new(), 0);
+    let mut excerpt = String::new();
+    let mut next = 0;
     for index in shown.into_iter().chain([lines.len()]) {
         match &lines[next..index] {
             [] => {}

@@ -40,7 +40,8 @@ pub(super) fn new_address(script: &mut Script) -> Written {
 }
 
 pub(super) fn address_reused(script: &mut Script) -> Written {
-    let (master, other) = (script.master.clone(), script.other_master()?);
+    let master = script.master.clone();
+    let other = script.other_master()?;
     let restart = entry(json!({ "restart": other, "old-address-of": master }));
     let says = format!("{master} restarts at a new address, and {other} at the old one of {master}");
     script.step(Full, says, &[move_node(&master), act(Crash, &other), restart, until_whole()]);
@@ -51,7 +52,9 @@ pub(super) fn address_reused(script: &mut Script) -> Written {
 /// redirects them to the address that they were opened to. That reply is injected, because a port leads to only one node.
 pub(super) fn address_repointed(script: &mut Script) -> Written {
     let Some(prefix) = prefix_of_slot(&script.key) else { return new_address(script) };
-    let (master, key, moved) = (script.master.clone(), script.key.clone(), script.moved_to_master());
+    let master = script.master.clone();
+    let key = script.key.clone();
+    let moved = script.moved_to_master();
     let redirect =
         |filter, count| inject(&ReplyOrder::new(&master, filter, moved.clone()).only_open(), count);
     let tagged = CommandFilter::named(ANY).with_key_prefix(&prefix);
@@ -73,7 +76,8 @@ pub(super) fn all_addresses_change(script: &mut Script) -> Written {
 }
 
 pub(super) fn seed_moves(script: &mut Script) -> Written {
-    let (master, other) = (script.master.clone(), script.other_master()?);
+    let master = script.master.clone();
+    let other = script.other_master()?;
     let seed = |node| change(Change::Seed { node });
     let says = format!("the master {master} is replaced, and the seed address leads to {other}");
     script.step(Full, says, &[act(Crash, &master), seed(Some(other)), script.until_replaced()?]);
@@ -97,7 +101,8 @@ pub(super) fn host_names(script: &mut Script) -> Written {
     let filter = CommandFilter::named("CLIENT").with_key("SETINFO");
     let refusal = ReplyOrder::new(ALL_NODES, filter, InjectedReply::error(error));
     let (fault, repair) = endpoint_orders(script, "hostname");
-    let (target, says) = (script.move_target()?, "the nodes announce host names, and refuse CLIENT SETINFO");
+    let target = script.move_target()?;
+    let says = "the nodes announce host names, and refuse CLIENT SETINFO";
     script.step(Full, says.to_owned(), &[fault, inject(&refusal, ALWAYS)]);
     move_in_halves(script, &target);
     let says = "the nodes announce IP addresses again, and accept CLIENT SETINFO";
@@ -106,7 +111,8 @@ pub(super) fn host_names(script: &mut Script) -> Written {
 }
 
 pub(super) fn unknown_endpoint(script: &mut Script) -> Written {
-    let (target, (fault, repair)) = (script.move_target()?, endpoint_orders(script, "unknown-endpoint"));
+    let target = script.move_target()?;
+    let (fault, repair) = endpoint_orders(script, "unknown-endpoint");
     script.step(Full, "the nodes prefer the endpoint type unknown-endpoint".to_owned(), &[fault]);
     move_in_halves(script, &target);
     script.step(Full, "the nodes announce IP addresses again".to_owned(), &[repair]);

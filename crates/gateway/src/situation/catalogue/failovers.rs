@@ -51,7 +51,8 @@ pub(super) fn master_cut_off(script: &mut Script) -> Written {
 }
 
 pub(super) fn master_stays_away(script: &mut Script) -> Written {
-    let (master, successor) = (script.master.clone(), format!("master-of:{}", script.slot));
+    let master = script.master.clone();
+    let successor = format!("master-of:{}", script.slot);
     let says = format!("the master {master} is killed and replaced");
     script.step(Full, says, &[act(Crash, &master), script.until_replaced()?]);
     let says = format!("{master} is forgotten, and {} becomes a replica", script.new_node);
@@ -76,7 +77,8 @@ pub(super) fn master_stalls(script: &mut Script) -> Written {
 }
 
 pub(super) fn master_isolated(script: &mut Script) -> Written {
-    let (master, replaced) = (script.master.clone(), script.until_replaced()?);
+    let master = script.master.clone();
+    let replaced = script.until_replaced()?;
     let others: Vec<String> = script.all().into_iter().filter(|node| *node != master).collect();
     let orders = [entry(json!({ "partition": [[master], others] })), replaced, script.until_failed()];
     let says = format!("the master {master} loses the other nodes but not the client, and is replaced");
@@ -108,7 +110,8 @@ pub(super) fn unplanned_failover(script: &mut Script, mode: FailoverMode) -> Wri
 /// right after that move and not before it, because Valkey's CLUSTER SETSLOT waits for replicas.
 pub(super) fn replica_hangs(script: &mut Script) -> Written {
     let replica = script.replica()?;
-    let (mut says, mut fault) = (format!("the replica {replica} hangs"), act(Pause, &replica));
+    let mut says = format!("the replica {replica} hangs");
+    let mut fault = act(Pause, &replica);
     if let Ok(target) = script.move_target() {
         script.step(Full, format!("slot {} moves to {target}", script.slot), &[script.move_slot(&target)]);
         says = format!("slot {} moves back, and {says}", script.slot);
@@ -130,7 +133,8 @@ pub(super) fn replica_crashes(script: &mut Script) -> Written {
 }
 
 pub(super) fn replica_replaced(script: &mut Script) -> Written {
-    let (old, new) = (script.replica()?, script.new_node.clone());
+    let old = script.replica()?;
+    let new = script.new_node.clone();
     let orders = [add_replica_of(&script.master), until_whole(), remove_node(&old)];
     script.step(Full, format!("the new replica {new} replaces {old}"), &orders);
     script.step(Seamless, format!("{new} takes over by CLUSTER FAILOVER"), &[script.fail_over(&new, None)]);
@@ -139,7 +143,9 @@ pub(super) fn replica_replaced(script: &mut Script) -> Written {
 
 pub(super) fn no_replicas(script: &mut Script) -> Written {
     script.replica()?;
-    let (target, mut removals, mut additions) = (script.move_target()?, Vec::new(), Vec::new());
+    let target = script.move_target()?;
+    let mut removals = Vec::new();
+    let mut additions = Vec::new();
     for master in script.masters() {
         for replica in script.replicas_of(&master) {
             removals.extend(remove_node(&replica));
@@ -154,7 +160,9 @@ pub(super) fn no_replicas(script: &mut Script) -> Written {
 
 /// In the end two of the shard's three nodes are dead, but CLUSTER SHARDS and CLUSTER NODES still list them.
 pub(super) fn two_replicas(script: &mut Script) -> Written {
-    let (master, old, new) = (script.master.clone(), script.replica()?, script.new_node.clone());
+    let master = script.master.clone();
+    let old = script.replica()?;
+    let new = script.new_node.clone();
     let orders = [add_replica_of(&master), until_whole(), until_replicas_are_listed()];
     script.step(Seamless, format!("{new} joins as another replica of {master}"), &orders);
     let says = format!("the replica {old} is killed, and marked as failed");

@@ -28,7 +28,8 @@ pub(super) fn starts_in_outage(script: &mut Script) -> Written {
     if replicas.is_empty() {
         return total_outage(script);
     }
-    let (all, refusal) = (script.all(), change(Change::DropConnections { nodes: replicas, after: 0 }));
+    let all = script.all();
+    let refusal = change(Change::DropConnections { nodes: replicas, after: 0 });
     script.step(NoService, "all nodes are killed".to_owned(), &[act_on_all(Crash, &all)]);
     let says = "all nodes start again, but the replicas close new connections".to_owned();
     script.step(
@@ -42,7 +43,9 @@ pub(super) fn starts_in_outage(script: &mut Script) -> Written {
 
 /// The partition hides from the client that the master is back for a moment, without which no replica has data to offer.
 pub(super) fn long_outage(script: &mut Script) -> Written {
-    let (master, all, says) = (script.master.clone(), script.all(), "all nodes are killed".to_owned());
+    let master = script.master.clone();
+    let all = script.all();
+    let says = "all nodes are killed".to_owned();
     script.step(NoService, says, &[act_on_all(Crash, &all)]).with(Symptom::LongOutage);
     let start = [act(Partition, CLIENTS_NAME), act_on_all(Restart, &all), until_whole()].concat();
     let says = format!("all nodes but {master} are back, and a replica has replaced it");
@@ -54,7 +57,8 @@ pub(super) fn long_outage(script: &mut Script) -> Written {
 /// In the second stage the client gets a map again, from nodes that report the cluster as down.
 pub(super) fn silent_outage(script: &mut Script) -> Written {
     let fault = [act_on_all(Crash, &script.all()), advance_ms(100), act(Partition, CLIENTS_NAME)];
-    let (shard, mut others) = (script.shard(), script.all());
+    let shard = script.shard();
+    let mut others = script.all();
     others.retain(|node| !shard.contains(node));
     let says = "all nodes are killed, and cannot be reached".to_owned();
     script.step(NoService, says, &fault).with(Symptom::LongOutage);
@@ -84,7 +88,8 @@ pub(super) fn shard_lost(script: &mut Script) -> Written {
 /// does not change when that ends. The reply is injected, because a step skips those seconds.
 pub(super) fn pubsubshard_when_down(script: &mut Script) -> Written {
     let repair = kill_shard(script, true)?;
-    let (master, reply) = (script.master.clone(), InjectedReply::error("CLUSTERDOWN The cluster is down"));
+    let master = script.master.clone();
+    let reply = InjectedReply::error("CLUSTERDOWN The cluster is down");
     let refusal = ReplyOrder::new(&master, CommandFilter::named("SSUBSCRIBE"), reply);
     let says = format!("the shard starts again, and {master} refuses the first SSUBSCRIBE");
     script.step(Full, says, &[inject(&refusal, 1), repair]);
@@ -95,7 +100,8 @@ pub(super) fn pubsubshard_when_down(script: &mut Script) -> Written {
 /// Adds the step in which the shard dies, and returns the orders that bring it back.
 fn kill_shard(script: &mut Script, needs_coverage: bool) -> Result<Orders, String> {
     script.other_master()?;
-    let (shard, usual) = (script.shard(), script.settings.cluster_require_full_coverage);
+    let shard = script.shard();
+    let usual = script.settings.cluster_require_full_coverage;
     let fault = [script.require_coverage(needs_coverage), act_on_all(Crash, &shard), script.until_failed()];
     let repair = [act_on_all(Restart, &shard), until_whole(), script.require_coverage(usual)].concat();
     let (service, result) = match needs_coverage {
@@ -122,7 +128,8 @@ pub(super) fn client_cut_off(script: &mut Script) -> Written {
 
 /// The client finds out from the replies to what it sends on new connections, such as its subscriptions.
 pub(super) fn missed_changes(script: &mut Script) -> Written {
-    let (target, replica) = (script.move_target()?, script.replica()?);
+    let target = script.move_target()?;
+    let replica = script.replica()?;
     let changes = [script.move_slot(&target), script.fail_over(&replica, None)].concat();
     let says = format!(
         "the client is disconnected, slot {} moves to {target}, and {replica} takes over",

@@ -28,7 +28,9 @@ pub(super) fn six_moves(script: &mut Script) -> Written {
 pub(super) fn six_moves_with_detour(script: &mut Script) -> Written {
     let Some(prefix) = prefix_of_slot(&script.key) else { return six_moves(script) };
     move_back_and_forth(script, 4)?;
-    let (slot, master, target) = (script.slot, script.master.clone(), script.move_target()?);
+    let slot = script.slot;
+    let master = script.master.clone();
+    let target = script.move_target()?;
     let filter = CommandFilter::named("SSUBSCRIBE").with_key_prefix(&prefix);
     let redirect = ReplyOrder::new(&target, filter, script.moved_to_master());
     let says = format!("slot {slot} moves to {target}, which redirects the first SSUBSCRIBE");
@@ -41,7 +43,9 @@ pub(super) fn six_moves_with_detour(script: &mut Script) -> Written {
 /// The client has to reconnect to one master while it fetches the map. That is mostly a master which takes no part in the
 /// move, if there is one.
 pub(super) fn moves_with_disconnects(script: &mut Script) -> Written {
-    let (slot, master, target) = (script.slot, script.master.clone(), script.move_target()?);
+    let slot = script.slot;
+    let master = script.master.clone();
+    let target = script.move_target()?;
     let third = script.masters().into_iter().find(|it| *it != master && *it != target);
     let third = third.as_ref().unwrap_or(&target);
     for (owner, closer) in [(&target, third), (&master, third), (&target, &target), (&master, third)] {
@@ -74,7 +78,8 @@ pub(super) fn slot_half_moved(script: &mut Script) -> Written {
 }
 
 pub(super) fn slot_unassigned(script: &mut Script) -> Written {
-    let (master, slot) = (script.master.clone(), script.slot.to_string());
+    let master = script.master.clone();
+    let slot = script.slot.to_string();
     let others: Vec<String> = script.all().into_iter().filter(|node| *node != master).collect();
     let delete = |nodes| script.command(nodes, &["CLUSTER", "DELSLOTS", &slot]);
     // The owner goes first, or its next ping would give the slot back to it.
@@ -100,7 +105,8 @@ pub(super) fn move_in_halves(script: &mut Script, target: &str) {
 
 pub(super) fn shard_added(script: &mut Script) -> Written {
     script.move_target()?;
-    let (new, orders) = (script.new_node.clone(), [change(Change::AddShard), until_whole()]);
+    let new = script.new_node.clone();
+    let orders = [change(Change::AddShard), until_whole()];
     script.step(Seamless, format!("{new} joins as an empty master"), &orders);
     move_in_halves(script, &new);
     script.step(Seamless, format!("{new} gets more slots"), &[script.fill_new_shard()?]);
@@ -108,7 +114,8 @@ pub(super) fn shard_added(script: &mut Script) -> Written {
 }
 
 pub(super) fn shard_removed(script: &mut Script) -> Written {
-    let (master, new) = (script.master.clone(), script.new_node.clone());
+    let master = script.master.clone();
+    let new = script.new_node.clone();
     let renewal = [change(Change::AddShard), until_whole(), script.fill_new_shard()?, script.move_slot(&new)];
     let says = format!("the shard of {master} gives up its slots, and is shut down");
     script.step(Full, says, &[change(Change::RemoveShard { node: master }), until_whole()]);
@@ -118,10 +125,11 @@ pub(super) fn shard_removed(script: &mut Script) -> Written {
 
 /// `redis-cli --cluster del-node` leaves a node like this: it answers CLUSTERDOWN, and its map is empty.
 pub(super) fn node_reset(script: &mut Script) -> Written {
-    let (master, replica) = (script.master.clone(), script.replica()?);
+    let master = script.master.clone();
+    let replica = script.replica()?;
     let reset = script.command(vec![master.clone()], &["CLUSTER", "RESET"]);
-    let (says, failover) =
-        (format!("{replica} takes over, and {master} is reset"), script.fail_over(&replica, None));
+    let says = format!("{replica} takes over, and {master} is reset");
+    let failover = script.fail_over(&replica, None);
     script.step(Full, says, &[failover, reset, advance_s(2)]).with(Symptom::EmptyNode);
     let says = format!("{master} is shut down, and {} becomes a replica", script.new_node);
     script.step(Full, says, &[remove_node(&master), add_replica_of(&replica), until_whole()]);

@@ -13,7 +13,8 @@ pub(in crate::strategies) fn adapt_to_applications(
     scenario: &Scenario,
 ) {
     use Family::{Crash, Isolate, Move, Partition, Pause, PowerOff};
-    let ((shards, ranks), failover_ms) = (shards_and_ranks(scenario), failover_ms(scenario));
+    let (shards, ranks) = shards_and_ranks(scenario);
+    let failover_ms = failover_ms(scenario);
     let mut targets = scenario.timeline.iter().flat_map(|entry| entry.action.targets());
     let can_lose_node =
         shards > 2 && ranks > 1 && targets.all(|it| matches!(it, Target::Terminal(_) | Target::Rest));
@@ -39,7 +40,8 @@ pub(in crate::strategies) fn adapt_to_applications(
             fault.length_ms += failover_ms;
         }
         if delay_ms == 0 && if is_of_node { fault.is_any(&[Move]) && below(4) > 0 } else { below(3) == 0 } {
-            let (scale, moments) = (2 << below(5), [RequestMoment::BeforeReply, RequestMoment::After]);
+            let scale = 2 << below(5);
+            let moments = [RequestMoment::BeforeReply, RequestMoment::After];
             fault.course = Course::AtWrite(1 + below(scale) as u32, moments[below(2) as usize]);
         }
     }

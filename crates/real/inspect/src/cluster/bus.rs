@@ -207,7 +207,8 @@ impl Bus {
         registry: &mut Registry,
         observations: &mut Vec<Observation>,
     ) -> bool {
-        if let Some(remote) = self.unused.remove(&socket).filter(|_| matches!(frame_len(bytes), Ok(Some(_))))
+        if let Some(remote) = self.unused.remove(&socket)
+            && matches!(frame_len(bytes), Ok(Some(_)))
         {
             self.connections.insert(socket, Connection { is_established: true, ..Connection::default() });
             observations.push(Observation::Connecting(socket, remote));

@@ -69,7 +69,10 @@ impl ConfigFile {
             }
             return None;
         }
-        let save = self.open.as_mut().filter(|_| self.task == Some(task))?;
+        let save = self.open.as_mut()?;
+        if self.task != Some(task) {
+            return None;
+        }
         match request {
             FileRequest::Read { file, .. } if *file == save.file => self.awaited = Some((id, Awaited::Read)),
             FileRequest::Write { file, bytes, .. } if *file == save.file => {
@@ -122,7 +125,10 @@ impl ConfigFile {
 
     /// The text of the current save, while the server waits for its write.
     pub(super) fn text_being_written(&self) -> Option<&[u8]> {
-        let save = self.open.as_ref().filter(|_| matches!(self.awaited, Some((_, Awaited::Write))))?;
+        let save = self.open.as_ref()?;
+        if !matches!(self.awaited, Some((_, Awaited::Write))) {
+            return None;
+        }
         Some(&save.text)
     }
 

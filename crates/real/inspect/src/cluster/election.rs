@@ -126,8 +126,9 @@ impl Elections {
     ) -> Option<CannotFailover> {
         let timeout_ms = (2 * evidence.settings.cluster_node_timeout).max(MIN_VOTE_TIMEOUT_MS);
         let waited_ms = self.candidacy.map(|candidacy| evidence.now_ms - candidacy.due_ms);
-        if let Some(candidacy) =
-            self.candidacy.filter(|_| self.is_campaigning && waited_ms <= Some(timeout_ms))
+        if let Some(candidacy) = self.candidacy
+            && self.is_campaigning
+            && waited_ms <= Some(timeout_ms)
         {
             return Some(if candidacy.asked {
                 CannotFailover::WaitingVotes
@@ -185,7 +186,10 @@ impl Elections {
     }
 
     fn postpone(&mut self, rank: Option<u32>, added_ms: i64, sink: &mut EventSink) {
-        let Some(candidacy) = self.candidacy.as_mut().filter(|_| added_ms != 0) else { return };
+        let Some(candidacy) = self.candidacy.as_mut() else { return };
+        if added_ms == 0 {
+            return;
+        }
         let rank = rank.unwrap_or(candidacy.rank);
         (candidacy.due_ms, candidacy.rank) = (candidacy.due_ms + added_ms, rank);
         sink.emit(match added_ms > 0 {
@@ -206,7 +210,8 @@ impl Elections {
 
     /// Counts a vote of a master with slots that is not older than the election (PK-22).
     fn count_vote(&mut self, vote: &Packet, evidence: &Evidence<'_>, sink: &mut EventSink) {
-        let (from, voter_epoch) = (vote.sender(), vote.message.header.current_epoch);
+        let from = vote.sender();
+        let voter_epoch = vote.message.header.current_epoch;
         let Some(candidacy) = &mut self.candidacy else { return };
         if voter_epoch >= candidacy.epoch && evidence.was_or_is(from, Entry::is_voter) {
             candidacy.votes += 1;
@@ -230,7 +235,8 @@ fn data_age(evidence: &Evidence<'_>, process: &dyn BinaryProcess) -> CannotFailo
         Some(-1) => evidence.now_ms,
         seconds => seconds.unwrap_or(0) * 1000,
     };
-    let (settings, timeout_ms) = (evidence.settings, evidence.settings.cluster_node_timeout);
+    let settings = evidence.settings;
+    let timeout_ms = evidence.settings.cluster_node_timeout;
     CannotFailover::DataAge {
         age_ms: if silence_ms > timeout_ms { silence_ms - timeout_ms } else { silence_ms },
         limit_ms: settings.repl_ping_replica_period * 1000

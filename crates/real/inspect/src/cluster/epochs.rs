@@ -69,7 +69,8 @@ impl Epochs {
 
     /// Emits a change of the config epoch that the log has not stated.
     pub(super) fn compare_tables(&mut self, evidence: &Evidence<'_>, sink: &mut EventSink) {
-        let (before, myself) = (evidence.before.myself(), evidence.after.myself());
+        let before = evidence.before.myself();
+        let myself = evidence.after.myself();
         let epoch = myself.config_epoch;
         if !myself.is_master() || epoch == self.config || myself.node != before.node {
             return;
@@ -90,7 +91,9 @@ impl Epochs {
             self.change_config_epoch(epoch, EpochCause::LateMessage, sink);
         } else if epoch < self.config || evidence.packets().any(|packet| is_about_me(&packet.message.body)) {
             self.change_config_epoch(epoch, EpochCause::Update, sink);
-        } else if let Some(rival) = rival.filter(|_| evidence.commands.is_empty()) {
+        } else if let Some(rival) = rival
+            && evidence.commands.is_empty()
+        {
             sink.emit(Event::EpochCollision { other: rival.sender, epoch: self.config });
             self.change_config_epoch(epoch, EpochCause::Collision, sink);
         } else {

@@ -121,7 +121,8 @@ impl Failures {
         let is_master =
             evidence.was_or_is(reporter, Entry::is_master) && packet.message.header.master.is_none();
         for card in packet.gossip(evidence.registry) {
-            let (subject, key) = (card.node, (card.node, reporter));
+            let subject = card.node;
+            let key = (card.node, reporter);
             if !card.flags.any(SILENT) {
                 // Some versions also accept the withdrawal from a node that has become a replica (DV-5).
                 let is_heard = is_master || evidence.has(Change::ReportsComeFromVoters);
@@ -143,7 +144,9 @@ impl Failures {
         links: &Links,
         sink: &mut EventSink,
     ) {
-        let (subject, old, new) = (after.node, self.flags_of(after.node), after.flags & SILENT);
+        let subject = after.node;
+        let old = self.flags_of(after.node);
+        let new = after.flags & SILENT;
         if new.any(NodeFlags::FAIL) {
             // Some versions set FAIL together with NOADDR, without a quorum (DV-34).
             let lost_address = after.flags.any(NodeFlags::NOADDR) && !before.flags.any(NodeFlags::NOADDR);
@@ -215,7 +218,8 @@ impl Failures {
                 sink.emit(Event::FailureReport { subject, reporter });
             }
         }
-        let (reports, own_vote) = (reporters.len() as u32, has_own_vote(evidence));
+        let reports = reporters.len() as u32;
+        let own_vote = has_own_vote(evidence);
         // The server does not show its quorum, but it cannot have needed more than it had.
         let needed = evidence.after.majority().min(reports + u32::from(own_vote));
         self.set_flags(subject, NodeFlags::FAIL);

@@ -90,11 +90,13 @@ pub(super) fn emit_arrivals(evidence: &Evidence<'_>, links: &mut Links, sink: &m
         }
     }
     gossiped.into_iter().for_each(|node| sink.emit(Event::NodeAdded { node, how: Arrival::Gossip }));
-    let (before, myself) = (evidence.before.myself(), evidence.after.myself());
+    let before = evidence.before.myself();
+    let myself = evidence.after.myself();
     let has_new_ip =
         evidence.registry.address_of(before.address).ip != evidence.registry.address_of(myself.address).ip;
     if has_new_ip && evidence.heartbeats().next().is_some() {
-        let (node, address) = (myself.node, myself.address);
+        let node = myself.node;
+        let address = myself.address;
         sink.emit(Event::AddressChanged { node, address, source: AddressSource::Socket });
     }
     completed

@@ -10,7 +10,8 @@ use super::membership::was_reset;
 
 /// Emits the changes of open slots. `is_starting` is true until the server has read from the bus.
 pub(super) fn compare_tables(evidence: &Evidence<'_>, is_starting: bool, sink: &mut EventSink) {
-    let (before, after) = (evidence.before, evidence.after);
+    let before = evidence.before;
+    let after = evidence.after;
     for (slot, mark, other) in
         before.open_slots().filter(|(slot, mark, _)| after.other_end(*slot, *mark).is_none())
     {
@@ -39,7 +40,8 @@ pub(super) fn compare_tables(evidence: &Evidence<'_>, is_starting: bool, sink: &
 }
 
 fn cause_of_closing(slot: Slot, other: NodeIx, evidence: &Evidence<'_>) -> CloseCause {
-    let (before, after) = (evidence.before, evidence.after);
+    let before = evidence.before;
+    let after = evidence.after;
     if was_reset(evidence) {
         CloseCause::Reset
     } else if evidence.has_command(&ClusterCommand::CloseSlot(slot)) {

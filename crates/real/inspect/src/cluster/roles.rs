@@ -14,7 +14,9 @@ use super::table::NodeTable;
 /// Emits the changes of role of other nodes.
 pub(super) fn emit_seen_roles(evidence: &Evidence<'_>, sink: &mut EventSink) {
     for entry in evidence.after.peers() {
-        let (node, master, is_master) = (entry.node, entry.master, entry.is_master());
+        let node = entry.node;
+        let master = entry.master;
+        let is_master = entry.is_master();
         let before = evidence.before.get(node);
         // A new node has a role from the start, but its master is only learned from its own heartbeat.
         let was_master = before.map_or(is_master, |before| before.is_master());
@@ -38,7 +40,8 @@ pub(super) fn emit_seen_roles(evidence: &Evidence<'_>, sink: &mut EventSink) {
 /// Emits the demotion of a master that has read a heartbeat which it had sent to itself as a replica (PK-7).
 pub(super) fn emit_own_seen_role(evidence: &Evidence<'_>, sink: &mut EventSink) {
     let myself = evidence.after.myself();
-    let (node, master) = (myself.node, myself.master);
+    let node = myself.node;
+    let master = myself.master;
     let says_so = |packet: &Packet| packet.sender() == node && packet.message.header.master == master;
     if evidence.before.myself().is_master() && master.is_some() && evidence.heartbeats().any(says_so) {
         sink.emit(Event::RoleSeen { node, master, is_master: false, was_master: true });
@@ -61,7 +64,8 @@ pub(super) fn is_changing_role(observations: &[Observation], commands: &[Cluster
 /// The cause of the node's promotion, if it was promoted in this run. A promotion that nothing else explains counts as an
 /// election, so that its votes are checked.
 pub(super) fn find_promotion(evidence: &Evidence<'_>, is_manual: bool) -> Option<PromotionCause> {
-    let (before, myself) = (evidence.before.myself(), evidence.after.myself());
+    let before = evidence.before.myself();
+    let myself = evidence.after.myself();
     if !before.flags.any(NodeFlags::SLAVE) || !myself.is_master() {
         return None;
     }
@@ -93,7 +97,8 @@ pub(super) fn has_logged_win(evidence: &Evidence<'_>) -> bool {
 }
 
 pub(super) fn emit_promotion(cause: PromotionCause, evidence: &Evidence<'_>, sink: &mut EventSink) {
-    let (old_master, myself) = (evidence.before.myself().master, evidence.after.myself());
+    let old_master = evidence.before.myself().master;
+    let myself = evidence.after.myself();
     sink.emit(Event::Promoted {
         cause,
         old_master,
@@ -138,7 +143,8 @@ pub(super) fn emit_reconfiguration(evidence: &Evidence<'_>, sink: &mut EventSink
         None
     };
     let cause = logged.or(shown);
-    let (was_master, is_certain) = (before.is_master(), cause.is_some());
+    let was_master = before.is_master();
+    let is_certain = cause.is_some();
     let event = Event::Reconfigured { master, was_master, cause: cause.unwrap_or(ReconfigureCause::Command) };
     sink.emit_or_guess(event, is_certain);
     true

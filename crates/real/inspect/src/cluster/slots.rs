@@ -123,7 +123,8 @@ impl SlotMoves {
     }
 
     fn cause_without_packet(&self, moved: &Move, evidence: &Evidence<'_>, is_starting: bool) -> BindCause {
-        let (before, first) = (evidence.before, moved.slots.iter().next());
+        let before = evidence.before;
+        let first = moved.slots.iter().next();
         let is_imported = first.is_some_and(|slot| before.other_end(slot, SlotMark::Importing).is_some());
         if moved.to != Some(evidence.after.me()) {
             // Some versions execute SETSLOT in a later run than the one that read it (DV-23).
@@ -169,7 +170,8 @@ impl SlotMoves {
         let unclaimed = moved.slots.intersection(&self.abandoned);
         for (slots, abandoned) in [(moved.slots.without(&unclaimed), false), (unclaimed, true)] {
             let Some(first) = slots.iter().next().map(Slot::number) else { continue };
-            let (count, slots) = (slots.len().into(), MovedSlots(slots));
+            let count = slots.len().into();
+            let slots = MovedSlots(slots);
             let event =
                 Event::SlotsMoved { from, to, slots, count, first, from_epoch, to_epoch, abandoned, cause };
             sink.emit_or_guess(event, is_certain);
@@ -190,7 +192,8 @@ pub(super) fn contested_slots<'a>(
 /// The slots that a SETSLOT NODE has moved before the new owner's claim was read. Some versions execute the command in a
 /// later run than the one that read it (DV-23), and only their log shows when.
 fn assigned_before_claims(moved: &Move, evidence: &Evidence<'_>) -> SlotSet {
-    let (mut assigned, mut unclaimed) = (SlotSet::empty(), moved.slots.clone());
+    let mut assigned = SlotSet::empty();
+    let mut unclaimed = moved.slots.clone();
     for observation in evidence.observations {
         match *observation {
             Observation::Logged(Statement::SlotAssigned(slot, to))
@@ -270,7 +273,8 @@ fn greatest_claim(claim: &Claim<'_>, evidence: &Evidence<'_>) -> Epoch {
 }
 
 fn find_moves(evidence: &Evidence<'_>) -> Vec<Move> {
-    let (before, after) = (evidence.before, evidence.after);
+    let before = evidence.before;
+    let after = evidence.after;
     let mut moves: LiteMap<(Option<NodeIx>, Option<NodeIx>), SlotSet> = LiteMap::new();
     let empty = SlotSet::empty();
     for entry in after.entries() {

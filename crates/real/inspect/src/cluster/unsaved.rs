@@ -59,7 +59,8 @@ impl Difference {
 
 /// Times, link states and suspicions need no save, and are not compared.
 fn differences(table: &str, saved: &str) -> Vec<Difference> {
-    let (table, saved) = (lines_of(table), lines_of(saved));
+    let table = lines_of(table);
+    let saved = lines_of(saved);
     let mut changes = Vec::new();
     let mut compare = |kind, id: &str, new: &str, old: &str| {
         if new != old {
@@ -98,7 +99,10 @@ impl<'a> Line<'a> {
     /// Returns the node's ID too.
     fn parse(text: &'a str) -> Option<(&'a str, Line<'a>)> {
         let mut fields = text.splitn(9, ' ');
-        let (id, address, flags, master) = (fields.next()?, fields.next()?, fields.next()?, fields.next()?);
+        let id = fields.next()?;
+        let address = fields.next()?;
+        let flags = fields.next()?;
+        let master = fields.next()?;
         let config_epoch = fields.nth(2)?;
         Some((id, Line { address, flags, master, config_epoch, slots: fields.nth(1).unwrap_or_default() }))
     }

@@ -101,7 +101,8 @@ impl Votes {
     }
 
     fn read_request(&mut self, packet: &Packet, evidence: &Evidence<'_>, sink: &mut EventSink) {
-        let (candidate, header) = (packet.sender(), &packet.message.header);
+        let candidate = packet.sender();
+        let header = &packet.message.header;
         let request =
             Request { epoch: header.current_epoch, is_forced: header.force_ack, master: header.master };
         self.requests.insert(candidate, request);

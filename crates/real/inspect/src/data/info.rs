@@ -91,7 +91,8 @@ impl KeyTotals {
             "db0", "db1", "db2", "db3", "db4", "db5", "db6", "db7", "db8", "db9", "db10", "db11", "db12",
             "db13", "db14", "db15",
         ];
-        let (info, mut totals) = (Info::query(process, "keyspace", &names)?, KeyTotals::default());
+        let info = Info::query(process, "keyspace", &names)?;
+        let mut totals = KeyTotals::default();
         // An empty database has no line.
         for line in names.into_iter().filter_map(|name| info.text(name)) {
             let count =

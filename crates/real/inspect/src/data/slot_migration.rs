@@ -144,8 +144,11 @@ impl Job {
         }
         self.is_running =
             !matches!(change, Change::Failure(_) | Change::Stage(SlotMigrationStage::Succeeded));
-        let (mark, other, slots) = (self.mark, self.other, MovedSlots(self.slots.clone()));
-        let (count, first) = (self.slots.len().into(), self.slots.iter().next().map_or(0, Slot::number));
+        let mark = self.mark;
+        let other = self.other;
+        let slots = MovedSlots(self.slots.clone());
+        let count = self.slots.len().into();
+        let first = self.slots.iter().next().map_or(0, Slot::number);
         cx.emit(match change {
             Change::Stage(stage) => Event::SlotMigration { mark, other, slots, count, first, stage },
             Change::Failure(why) => Event::SlotMigrationFailed { mark, other, slots, count, first, why },

@@ -132,10 +132,10 @@ impl Snapshots {
         let mut keys = Keys { digest: loaded.functions.digest(), ..Keys::default() };
         let mut expiries = Expiries::default();
         for record in loaded.records {
-            let (key, entry) =
-                (record.key, KeyEntry { value: record.value, expires_at_ms: record.expires_at_ms });
-            let (slot, of_key) =
-                (key_slot(&key), digest::of_key(digest::of_bytes(&key), &entry, entry.value.digest()));
+            let key = record.key;
+            let entry = KeyEntry { value: record.value, expires_at_ms: record.expires_at_ms };
+            let slot = key_slot(&key);
+            let of_key = digest::of_key(digest::of_bytes(&key), &entry, entry.value.digest());
             *keys.counts.entry(slot).or_default() += 1;
             for sum in [&mut keys.digest, keys.slot_digests.entry(slot).or_default()] {
                 // An odd factor loses no bits, and makes the database's number matter.

@@ -21,8 +21,10 @@ fn protocol_error(text: &str) -> Option<&str> {
         return (sender.starts_with("master") || sender.starts_with("primary")).then_some("invalid RESP");
     }
     // The first flag of a master's connection is M.
-    let (error, client) =
-        text.split_once(" from client: ").filter(|_| text.starts_with("Protocol error ("))?;
+    let (error, client) = text.split_once(" from client: ")?;
+    if !text.starts_with("Protocol error (") {
+        return None;
+    }
     client.split_once(" flags=")?.1.starts_with('M').then_some(error)
 }
 

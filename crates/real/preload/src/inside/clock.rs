@@ -48,7 +48,8 @@ const BOOTTIME: i32 = 7;
 
 /// The time of a clock in ns; `None` for clocks that the driver answers. `frame` is an address on the caller's stack.
 pub(super) fn read(clock: i32, frame: usize) -> Option<i64> {
-    let (is_wall, mut lead_ns) = (matches!(clock, REALTIME | REALTIME_COARSE), 0);
+    let is_wall = matches!(clock, REALTIME | REALTIME_COARSE);
+    let mut lead_ns = 0;
     match clock {
         REALTIME | MONOTONIC | MONOTONIC_RAW | BOOTTIME | REALTIME_COARSE | MONOTONIC_COARSE
             if user_program::is_running() =>

@@ -51,7 +51,9 @@ static PATH: Global<[u8; 32]> = Global::new([0; _]);
 pub(super) fn publish_library_path() {
     // SAFETY: the call has no arguments.
     let id = unsafe { system_call(linux::GETPID, []) } as u32;
-    let (mut path, mut first, mut second) = ([0; _], [0; _], [0; _]);
+    let mut path = [0; _];
+    let mut first = [0; _];
+    let mut second = [0; _];
     let parts =
         [b"/proc/", decimal(id, &mut first), b"/fd/", decimal(LIBRARY_DESCRIPTOR as u32, &mut second)];
     path.iter_mut().zip(parts.into_iter().flatten()).for_each(|(place, byte)| *place = *byte);

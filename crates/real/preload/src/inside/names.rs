@@ -106,7 +106,9 @@ pub unsafe extern "C" fn gethostbyname2(name: *const c_char, family: i32) -> *mu
     unsafe extern "C" {
         safe fn __h_errno_location() -> *mut i32;
     }
-    let (entry, buffer, mut result) = (ENTRY.as_ptr().cast(), BUFFER.as_ptr().cast(), null_mut());
+    let entry = ENTRY.as_ptr().cast();
+    let buffer = BUFFER.as_ptr().cast();
+    let mut result = null_mut();
     // SAFETY: the caller vouches for the name, and the other memory is ours.
     unsafe { gethostbyname2_r(name, family, entry, buffer, ROOM, &raw mut result, __h_errno_location()) };
     result
@@ -156,7 +158,8 @@ pub unsafe extern "C" fn gethostbyname2_r(
     const NETDB_INTERNAL: i32 = -1;
     const HOST_NOT_FOUND: i32 = 1;
     const ERANGE: i32 = 34;
-    let (mut address, padding) = ([0_u8; 28], buffer.align_offset(align_of::<HostData>()));
+    let mut address = [0_u8; 28];
+    let padding = buffer.align_offset(align_of::<HostData>());
     let arguments = [name as u64, 0, 0, family as u64, &raw mut address as u64, 0];
     // SAFETY: the caller vouches for the arguments, `address` has room for any IP socket address, and the buffer is
     // checked to have room for the data and the name.
@@ -172,15 +175,17 @@ pub unsafe extern "C" fn gethostbyname2_r(
             return 0;
         }
         let family = u16::from_ne_bytes([address[0], address[1]]);
-        let (found, mut ip) = (if family == AF_INET { &address[4..8] } else { &address[8..24] }, [0; 16]);
+        let found = if family == AF_INET { &address[4..8] } else { &address[8..24] };
+        let mut ip = [0; 16];
         ip[..found.len()].copy_from_slice(found);
         let data = buffer.add(padding).cast::<HostData>();
-        let (copy, addresses) =
-            (data.add(1).cast::<c_char>(), (&raw mut (*data).addresses).cast::<*mut c_char>());
+        let copy = data.add(1).cast::<c_char>();
+        let addresses = (&raw mut (*data).addresses).cast::<*mut c_char>();
         // The name may be that of the last result.
         copy.copy_from(name, name_length);
         data.write(HostData { addresses: [(&raw mut (*data).ip).cast(), null_mut()], ip });
-        let (family, address_length) = (family.into(), found.len() as i32);
+        let family = family.into();
+        let address_length = found.len() as i32;
         entry.write(HostEntry { name: copy, aliases: addresses.add(1), family, address_length, addresses });
         *result = entry;
     }

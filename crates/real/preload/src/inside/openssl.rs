@@ -37,7 +37,8 @@ extern "C" fn succeed() -> i32 {
 }
 
 unsafe extern "C" fn fill(buffer: *mut u8, length: i32) -> i32 {
-    let (mut done, length) = (0, length.max(0) as usize);
+    let mut done = 0;
+    let length = length.max(0) as usize;
     while done < length {
         // SAFETY: OpenSSL passes a buffer of this length.
         done += unsafe { getrandom(buffer.add(done), length - done, 0) }.max(0) as usize;

@@ -175,7 +175,8 @@ unsafe fn node_flags() -> Option<()> {
         set_resize_policy(FORBID_RESIZING);
         let answer = (0..count).map(|index| *ids.add(index)).try_for_each(|id| {
             // The IDs of the list end without a zero byte, but Redis 7.0 needs one to look a node up.
-            let (mut name, mut flags) = ([0; 41], 0);
+            let mut name = [0; 41];
+            let mut flags = 0;
             name[..40].copy_from_slice(&*id);
             if node_info(null_mut(), name.as_ptr(), null_mut(), null_mut(), null_mut(), &raw mut flags) != 0 {
                 return None;

@@ -93,7 +93,8 @@ unsafe fn imports(entries: *const [usize; 2]) -> impl Iterator<Item = (&'static 
         let mut all = (0..).map(|index| unsafe { *entries.add(index) }).take_while(|entry| entry[0] != 0);
         all.find(|entry| entry[0] == tag).map_or(0, |entry| entry[1])
     };
-    let (names, symbols) = (value(NAMES), value(SYMBOLS));
+    let names = value(NAMES);
+    let symbols = value(SYMBOLS);
     let tables = TABLES.into_iter().map(move |tags| tags.map(value)).filter(|[address, _]| *address != 0);
     tables
         // SAFETY: the section names this table.
@@ -119,7 +120,8 @@ fn take(size: usize) -> Option<*mut u8> {
     if !queries::is_running() || size > CAPACITY {
         return None;
     }
-    let (start, length) = (TOP.get() + HEADER, size.max(1).next_multiple_of(HEADER));
+    let start = TOP.get() + HEADER;
+    let length = size.max(1).next_multiple_of(HEADER);
     if start + length > CAPACITY {
         return None;
     }

@@ -37,7 +37,8 @@ pub(super) fn forbid(vdso: u64) {
 /// The arguments must be those of a signal handler.
 pub(super) unsafe fn handle_fault(info: &SignalInfo, context: &mut Context) -> bool {
     const SI_KERNEL: i32 = 0x80;
-    let (address, (vdso, size)) = (context.registers[Context::PROGRAM_COUNTER], VDSO.get());
+    let address = context.registers[Context::PROGRAM_COUNTER];
+    let (vdso, size) = VDSO.get();
     if (vdso..vdso + size).contains(&address) {
         // SAFETY: the caller vouches for the registers.
         unsafe { emulate_vdso(address - vdso, context) };
@@ -88,7 +89,8 @@ struct Symbol {
 unsafe fn sections(vdso: u64) -> &'static [Section] {
     // SAFETY: `e_shoff` and `e_shnum` locate the section headers.
     unsafe {
-        let (offset, count) = (*((vdso + 0x28) as *const u64), *((vdso + 0x3c) as *const u16));
+        let offset = *((vdso + 0x28) as *const u64);
+        let count = *((vdso + 0x3c) as *const u16);
         slice::from_raw_parts((vdso + offset) as *const Section, count.into())
     }
 }

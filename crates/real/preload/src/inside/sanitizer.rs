@@ -21,7 +21,8 @@ static UNREAD: Global<&[u8]> = Global::new(&[]);
 /// `last_string` is the address of the uppermost string on the main stack.
 pub(super) fn prepare(last_string: u64) {
     SANITIZERS.set(with_mailbox(|mailbox| mailbox.setup.sanitizers));
-    let (top, mut maps) = (last_string.next_multiple_of(pages::size()), MAPS.get());
+    let top = last_string.next_multiple_of(pages::size());
+    let mut maps = MAPS.get();
     for (digits, address) in maps.chunks_mut(14).zip([top - STACK_LIMIT, top]) {
         for (place, digit) in digits[..13].iter_mut().rev().enumerate() {
             *digit = b"0123456789abcdef"[(address >> (4 * place)) as usize % 16];

@@ -86,7 +86,10 @@ fn create_socket(mailbox: &mut Mailbox, &[family, kind, protocol, ..]: &[u64; 6]
     let is_tcp = family as u32 == AF_INET.into()
         && kind as u32 & !(O_NONBLOCK | O_CLOEXEC) == SOCK_STREAM
         && matches!(protocol as u32, 0 | IPPROTO_TCP);
-    let descriptor = free_descriptor(mailbox).filter(|_| is_tcp)?;
+    let descriptor = free_descriptor(mailbox)?;
+    if !is_tcp {
+        return None;
+    }
     let mode = if kind as u32 & O_NONBLOCK == 0 { 0 } else { Shortcut::NONBLOCKING };
     mailbox.shortcuts[descriptor].flags =
         Shortcut::SOCKET | Shortcut::UNWATCHED | Shortcut::PRIVATE | Shortcut::UNUSED | mode;
@@ -108,7 +111,8 @@ fn accept_nothing(mailbox: &mut Mailbox, &[listener, _, _, flags, ..]: &[u64; 6]
 /// # Safety
 /// The arguments must be valid for `getpeername`.
 unsafe fn store_address(end: Endpoint, &[_, buffer, length, ..]: &[u64; 6]) -> Option<i64> {
-    let (mut address, length) = ([0; ADDRESS_SIZE as usize], length as *mut u32);
+    let mut address = [0; ADDRESS_SIZE as usize];
+    let length = length as *mut u32;
     address[..2].copy_from_slice(&AF_INET.to_ne_bytes());
     address[2..4].copy_from_slice(&end.port);
     address[4..8].copy_from_slice(&end.ip);
@@ -204,7 +208,10 @@ fn write(shortcut: &mut Shortcut, length: u32) -> Option<i64> {
 /// # Safety
 /// The arguments must be valid for `read`.
 unsafe fn read(mailbox: &mut Mailbox, &[descriptor, buffer, wanted, ..]: &[u64; 6]) -> Option<i64> {
-    let shortcut = shortcut(mailbox, descriptor).filter(|_| wanted > 0)?;
+    let shortcut = shortcut(mailbox, descriptor)?;
+    if wanted <= 0 {
+        return None;
+    }
     if shortcut.read_length == 0 && shortcut.flags & Shortcut::THEN_END != 0 {
         return Some(0);
     }
@@ -214,7 +221,8 @@ unsafe fn read(mailbox: &mut Mailbox, &[descriptor, buffer, wanted, ..]: &[u64; 
     if wanted > shortcut.read_length.into() && shortcut.flags & Shortcut::COMPLETE == 0 {
         return None;
     }
-    let (start, length) = (shortcut.read_start, wanted.min(shortcut.read_length.into()) as u32);
+    let start = shortcut.read_start;
+    let length = wanted.min(shortcut.read_length.into()) as u32;
     shortcut.read_start += length;
     shortcut.read_length -= length;
     let bytes = &mailbox.read_ahead.bytes()[start as usize..][..length as usize];

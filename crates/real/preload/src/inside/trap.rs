@@ -87,7 +87,8 @@ fn filter_program() -> ([Instruction; 96], usize) {
     const ADDRESS: u32 = 8;
     const ARGUMENTS: u32 = 16;
 
-    let (mut program, mut length) = ([KILL; _], 0);
+    let mut program = [KILL; _];
+    let mut length = 0;
     let mut append = |instructions: &[Instruction]| {
         program[length..][..instructions.len()].copy_from_slice(instructions);
         length += instructions.len();
@@ -188,7 +189,8 @@ pub(super) unsafe fn finish_clone(result: i64, arguments: &[u64; 6], context: *c
     if result < 0 {
         return result;
     }
-    let (place, id) = ((result >> 32) as usize, result as u32);
+    let place = (result >> 32) as usize;
+    let id = result as u32;
     if arguments[0] & CLONE_THREAD != 0 {
         // SAFETY: the caller vouches for the arguments.
         unsafe { threads::create(place, arguments, &*context) };

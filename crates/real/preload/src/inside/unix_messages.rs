@@ -51,14 +51,16 @@ pub(super) unsafe fn call(number: i64, arguments: [u64; 6], interruption: Interr
 unsafe fn send(descriptor: u64, message: &Message, flags: u64, interruption: Interruption) -> i64 {
     const READ_AND_WRITE: u64 = 3;
     const PRIVATE: u64 = 2 | memory::MAP_ANONYMOUS;
-    let (room, vectors) = (LARGEST_TRANSFER as u64, pad([0, message.vectors, message.vector_count]));
+    let room = LARGEST_TRANSFER as u64;
+    let vectors = pad([0, message.vectors, message.vector_count]);
     // SAFETY: the caller vouches for the parts, and no more than `room` bytes are copied to the new mapping.
     unsafe {
         let buffer = memory::map([0, room, READ_AND_WRITE, PRIVATE, u64::MAX, 0]);
         if buffer < 0 {
             return buffer;
         }
-        let (buffer, mut length) = (buffer as u64, 0);
+        let buffer = buffer as u64;
+        let mut length = 0;
         let mut append = |[address, wanted]: [u64; 2]| {
             let part = inputs::bytes(address, wanted.min(room - length));
             copy_nonoverlapping(part.as_ptr(), (buffer + length) as *mut u8, part.len());

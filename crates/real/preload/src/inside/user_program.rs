@@ -155,7 +155,8 @@ unsafe fn map_file([address, length, access, flags, file, offset]: [u64; 6]) -> 
         if base < 0 {
             return base;
         }
-        let (mut done, length) = (0, length.next_multiple_of(pages::size()));
+        let mut done = 0;
+        let length = length.next_multiple_of(pages::size());
         while done < length {
             let arguments = pad([file, base as u64 + done, PART.min(length - done), offset + done]);
             match forward::call(linux::PREAD, arguments, Interruption::NONE) {

@@ -48,7 +48,8 @@ impl Counters {
     /// Finds the counters among the variables of a program.
     pub(super) fn find(mut variables: Vec<(Span, &str)>) -> Result<Self, &'static str> {
         variables.sort_unstable_by_key(|(span, _)| span.offset);
-        let (mut spans, mut follows_counter) = (Vec::<Span>::new(), false);
+        let mut spans = Vec::<Span>::new();
+        let mut follows_counter = false;
         for (span, name) in variables {
             let is_counter = COUNTER_PREFIXES.iter().any(|prefix| name.starts_with(prefix));
             match spans.last_mut() {

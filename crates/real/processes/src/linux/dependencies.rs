@@ -90,7 +90,8 @@ impl<'a> Project<'a> {
     }
 
     fn relative(&self, path: &str) -> String {
-        let (parts, own) = (Path::new(path).components(), self.directory.components());
+        let parts = Path::new(path).components();
+        let own = self.directory.components();
         let shared = parts.clone().zip(own.clone()).take_while(|(part, own)| part == own).count();
         if shared < own.clone().count().min(SHARED_PARTS) {
             return path.to_owned();

@@ -174,7 +174,8 @@ fn check_clock(elf: &mut Elf<'_>) -> Result<(), String> {
 }
 
 fn find_functions(elf: &mut Elf<'_>) -> [i64; Function::COUNT] {
-    let (mut offsets, entry_point) = ([0; Function::COUNT], elf.ehdr.e_entry);
+    let mut offsets = [0; Function::COUNT];
+    let entry_point = elf.ehdr.e_entry;
     let Ok(Some((symbols, names))) = elf.dynamic_symbol_table() else { return offsets };
     for symbol in symbols.iter().filter(|it| it.st_symtype() == abi::STT_FUNC && !it.is_undefined()) {
         let name = names.get(symbol.st_name as usize).unwrap_or_default();

@@ -98,8 +98,8 @@ impl MachineFiles {
             return content.as_ref().map(|content| content.digest);
         }
         let Entry::File(status) = self.entry(path)? else { return None };
-        let (mut reader, mut hasher) =
-            (BufReader::new(File::open(path).ok()?.take(status.length)), Xxh3::new());
+        let mut reader = BufReader::new(File::open(path).ok()?.take(status.length));
+        let mut hasher = Xxh3::new();
         while let length @ 1.. = reader.fill_buf().ok()?.len() {
             hasher.update(reader.buffer());
             reader.consume(length);

@@ -106,7 +106,8 @@ impl Overlay {
 
     /// Removes `.`, `..` and links from an absolute path, which need not exist; `None` if the links form a loop.
     pub(super) fn resolve(&mut self, path: &str, follows_last: bool) -> Option<String> {
-        let (mut done, mut links) = (Vec::<(String, Answer<FileId>)>::new(), 0);
+        let mut done = Vec::<(String, Answer<FileId>)>::new();
+        let mut links = 0;
         let mut rest: Vec<String> = path.rsplit('/').map(str::to_owned).collect();
         while let Some(name) = rest.pop() {
             if name == ".." {
@@ -209,7 +210,8 @@ impl Overlay {
     }
 
     fn list(&mut self, path: &str) -> Answer<Vec<String>> {
-        let (machine, file) = (Arc::clone(&self.machine), self.find(path)?);
+        let machine = Arc::clone(&self.machine);
+        let file = self.find(path)?;
         let Directory { real_path, names } = self.directory(file)?;
         let mut all = BTreeSet::new();
         all.extend(real_path.iter().flat_map(|path| machine.names(path)).chain(names.keys().cloned()));

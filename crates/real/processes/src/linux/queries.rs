@@ -163,7 +163,8 @@ fn converse(
         kernel.write_letter_for_query(order, letter);
         processes.resume(slot, letter)?;
         // A query takes no shortcuts, so there is exactly one call besides those of a sanitizer.
-        let (sanitizer, mut calls) = (processes.sanitizer(), Calls::new(processes.calls()).peekable());
+        let sanitizer = processes.sanitizer();
+        let mut calls = Calls::new(processes.calls()).peekable();
         while let Some(call) = calls.next_if(|call| sanitizer.writes(call)) {
             if sanitizer.follow(&call, (slot, true), kernel).map_err(Loss::Failed)? {
                 return Err(Loss::Reported);

@@ -122,7 +122,8 @@ impl Server {
         if original.is_loading || original.failure.is_some() {
             return None;
         }
-        let (processes, mut kernel) = (original.processes.fork()?, original.kernel.clone());
+        let processes = original.processes.fork()?;
+        let mut kernel = original.kernel.clone();
         kernel.map_files_in(processes.mapped_memory()?);
         let state = State {
             kernel,
@@ -315,7 +316,8 @@ impl State {
         if outcome.is_ok() && !Calls::are_complete(self.processes.calls()) {
             return Err(overwritten("a system call is malformed"));
         }
-        let (sanitizer, mut outcome) = (self.processes.sanitizer(), outcome);
+        let sanitizer = self.processes.sanitizer();
+        let mut outcome = outcome;
         for call in Calls::new(self.processes.calls()) {
             if sanitizer.writes(&call) {
                 if sanitizer.follow(&call, (slot, false), &mut self.kernel)? {

@@ -160,7 +160,8 @@ impl Processes {
 
     /// Starts a program in place of the process in a slot, and returns its real ID when its library is ready.
     pub(super) fn replace(&mut self, slot: usize, load: Load, letter: &Letter) -> Result<u32, Loss> {
-        let (Load { executable, command, .. }, group) = (load, self.family.group().get());
+        let Load { executable, command, .. } = load;
+        let group = self.family.group().get();
         self.calls.clear();
         self.memory.write_setup(setup(&executable, slot));
         self.memory.write_letter(letter);
@@ -274,7 +275,9 @@ impl Processes {
 
     fn watch(&mut self, slot: usize, limit: Duration) -> Result<(), Loss> {
         let id = self.family.id(slot).expect("only a known process gets the baton");
-        let (mut first_usage, mut last_usage, mut sleep) = (None, Duration::ZERO, Duration::ZERO);
+        let mut first_usage = None;
+        let mut last_usage = Duration::ZERO;
+        let mut sleep = Duration::ZERO;
         loop {
             let word = &self.memory.batons().driver;
             if word.load(Ordering::Relaxed) == 0 {
@@ -304,7 +307,8 @@ impl Processes {
     }
 
     fn explain_death(&mut self, end: Option<ChildState>) -> Loss {
-        let (text, noun) = (read_errors(&self.errors, LONGEST_QUOTE), self.executable.noun());
+        let text = read_errors(&self.errors, LONGEST_QUOTE);
+        let noun = self.executable.noun();
         Loss::Failed(BinaryError::System(match end {
             Some(ChildState::Signalled(libc::SIGSEGV)) => match limits::explain_stack_overflow(noun) {
                 Some(error) => error,

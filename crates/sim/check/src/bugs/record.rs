@@ -20,7 +20,8 @@ pub(super) fn read(id: Text, record: Text) -> Result<Bug, String> {
     let report = keys.report(id)?;
     let mut aliases = keys.list("aliases");
     aliases.extend(report.iter().map(|it| it.name).filter(|name| *name != id));
-    let (trials, fixed) = (keys.trials()?, keys.ranges("fixed")?);
+    let trials = keys.trials()?;
+    let fixed = keys.ranges("fixed")?;
     let bug = Bug {
         id,
         aliases,

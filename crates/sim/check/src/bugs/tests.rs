@@ -41,7 +41,8 @@ fn a_bug_is_found_by_any_of_its_names() {
 fn no_bug_is_in_a_release_that_has_its_fix() {
     for bug in bugs() {
         for range in &bug.fixed.0 {
-            let (vendor, [major, minor, patch]) = (range.first.vendor(), range.first.numbers());
+            let vendor = range.first.vendor();
+            let [major, minor, patch] = range.first.numbers();
             for name in [patch, patch + 10].map(|patch| format!("{vendor} {major}.{minor}.{patch}")) {
                 assert!(!bug.is_in(release(&name)), "{} in {name}", bug.id);
             }

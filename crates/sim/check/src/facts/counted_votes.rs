@@ -30,7 +30,9 @@ impl CountedVotes {
         if let Event::VoteGranted { candidate, epoch, .. } = record.event
             && let Some(claim) = claims.of(place).filter(|claim| claim.owns_slots())
         {
-            let (voter, slots, at_ns) = (claim.node, claim.slots.clone(), record.at_ns);
+            let voter = claim.node;
+            let slots = claim.slots.clone();
+            let at_ns = record.at_ns;
             self.given.entry(epoch).or_default().push(Vote { voter, place, slots, candidate, at_ns });
         }
     }
@@ -76,7 +78,8 @@ impl Win {
         };
         let is_start =
             |it: &&Record| matches!(it.event, Event::ElectionScheduled { .. } | Event::ElectionWon { .. });
-        let (mut voters, mut late_votes) = (BTreeSet::new(), Vec::new());
+        let mut voters = BTreeSet::new();
+        let mut late_votes = Vec::new();
         for earlier in scene.records(place).skip(1).take_while(|it| !is_start(it)) {
             let Event::VoteReceived { from, epoch: counted_for, .. } = earlier.event else { continue };
             let mut given = scene.facts.counted_votes.of(*epoch).iter();
@@ -110,7 +113,8 @@ fn uncounted(
     scene: Scene<'_>,
     counts: &dyn Fn(&Claim) -> bool,
 ) -> Vec<Uncounted> {
-    let (claims, journal) = (&scene.facts.claims, &scene.facts.journal);
+    let claims = &scene.facts.claims;
+    let journal = &scene.facts.journal;
     let is_counted = |it: &Record| {
         matches!(it.event, Event::ConfigSaved { .. } | Event::ElectionStarted { .. } | Event::Started { .. })
     };

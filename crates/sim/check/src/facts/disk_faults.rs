@@ -62,7 +62,8 @@ impl DiskFaults {
 
     /// By how much faults can have delayed a save that had `limit_ns` from `since_ns` on, and the last such fault.
     pub(crate) fn delay(&self, place: Place, since_ns: u64, limit_ns: u64) -> Option<(u64, &DiskFault)> {
-        let (mut free_ns, mut cause) = (since_ns, None);
+        let mut free_ns = since_ns;
+        let mut cause = None;
         for fault in self.faults.iter().filter(|it| it.place == place) {
             let (felt_ns, then_free_ns) = match fault.trouble {
                 DiskTrouble::Slow(extra_ns) => {

@@ -54,7 +54,10 @@ impl<'a> Scene<'a> {
 
     /// The event since which a node does not answer: its process ended or was paused, or got another ID.
     pub(crate) fn silence_of(self, node: NodeIx) -> Option<&'a Record> {
-        let home = self.world.place_of(node).filter(|_| self.find_running(node).is_none())?;
+        let home = self.world.place_of(node)?;
+        if self.find_running(node).is_some() {
+            return None;
+        }
         let is_return = |event: &Event| match event {
             Event::Started { node: it, .. } | Event::IdentityChanged { node: it } => *it == node,
             Event::Resumed => self.facts.identity(home) == Some(node),

@@ -107,8 +107,11 @@ impl PowerLoss {
     /// Replays the journal of the place: a copy of the slot table at each save would slow down every run.
     fn new(facts: &Facts, place: Place, record: &Record, world: &dyn WorldView) -> Option<PowerLoss> {
         let mut owners = facts.power_losses.first_owners(place);
-        let (mut since_sync, mut synced_ns) = (owners.clone(), 0);
-        let (mut is_promoted, mut is_written, mut is_read_back) = (false, false, false);
+        let mut since_sync = owners.clone();
+        let mut synced_ns = 0;
+        let mut is_promoted = false;
+        let mut is_written = false;
+        let mut is_read_back = false;
         for past in facts.journal.at(place).rev() {
             match &past.event {
                 Event::SlotsMoved { to, slots, .. } => {
@@ -171,7 +174,8 @@ impl PowerLoss {
             let new = owners.iter().map(|(owner, slots)| slots.without(&slots_of(earlier, *owner)));
             new.fold(SlotSet::empty(), |all, slots| all.union(&slots))
         };
-        let (damaged, changed) = (beyond(&self.owners_since_sync), beyond(&self.last_owners));
+        let damaged = beyond(&self.owners_since_sync);
+        let changed = beyond(&self.last_owners);
         let lost = if self.has_unsynced_promotion { &changed } else { &damaged };
         ReadFile {
             at_ns,
@@ -209,7 +213,8 @@ pub(crate) fn slots_of(owners: &Owners, owner: Option<NodeIx>) -> SlotSet {
 }
 
 fn owners_of(nodes: impl IntoIterator<Item = (NodeIx, SlotSet)>) -> Owners {
-    let (mut owners, mut unassigned) = (Owners::new(), SlotSet::range(Slot::FIRST, Slot::LAST));
+    let mut owners = Owners::new();
+    let mut unassigned = SlotSet::range(Slot::FIRST, Slot::LAST);
     for (node, slots) in nodes.into_iter().filter(|(_, slots)| !slots.is_empty()) {
         unassigned = unassigned.without(&slots);
         owners.insert(Some(node), slots);

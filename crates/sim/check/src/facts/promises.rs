@@ -39,7 +39,8 @@ pub(crate) struct Promise {
 
 impl Promise {
     fn of(node: &dyn NodeView, emptied: u32) -> Promise {
-        let (last_vote, last_config_epoch) = (node.last_vote_epoch(), node.config_epoch());
+        let last_vote = node.last_vote_epoch();
+        let last_config_epoch = node.config_epoch();
         Promise { ids: vec![node.me()], last_vote, last_config_epoch, emptied, ..Promise::default() }
     }
 

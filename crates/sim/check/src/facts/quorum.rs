@@ -52,7 +52,8 @@ fn reaches_majority_with(
     counts: impl Fn(Place) -> bool,
 ) -> bool {
     let Some(view) = scene.running(place) else { return false };
-    let (masters, cluster) = (scene.facts.claims.true_owners(), in_contact_with(place, scene));
+    let masters = scene.facts.claims.true_owners();
+    let cluster = in_contact_with(place, scene);
     let is_known = |master: Place| {
         scene.running(master).is_some_and(|it| {
             view.peer(it.me()).is_some() && it.peer(view.me()).is_some() && it.peer(subject).is_some()

@@ -53,7 +53,8 @@ impl Dispute {
 
 /// Splits slots into classes with one history each.
 pub(crate) fn histories(mut slots: SlotSet, scene: Scene<'_>) -> Vec<Arc<SlotHistory>> {
-    let (records, mut histories) = (SlotRecords::about(&slots, scene), Vec::new());
+    let records = SlotRecords::about(&slots, scene);
+    let mut histories = Vec::new();
     while let Some(slot) = { slots.iter().next() } {
         let history = records.history(slot, &slots, scene);
         slots = slots.without(&history.slots);
@@ -113,7 +114,8 @@ impl<'a> SlotRecords<'a> {
         let shared = self.others.iter().filter(|(_, _, these)| concerns(these));
         records.extend(shared.map(|(number, record, _)| (*number, *record)));
         records.shared_sort_by_key(|(number, _)| *number);
-        let (mut moves, mut steps) = (Vec::new(), Vec::new());
+        let mut moves = Vec::new();
+        let mut steps = Vec::new();
         for (_, record) in records {
             match record.event {
                 Event::SlotsMoved { .. } => moves.extend(Move::of(record, scene)),
@@ -191,10 +193,13 @@ impl Move {
         let Event::SlotsMoved { from, to, from_epoch, to_epoch, abandoned, cause, .. } = record.event else {
             return None;
         };
-        let (place, at_ns) = (record.place?, record.at_ns);
+        let place = record.place?;
+        let at_ns = record.at_ns;
         let own =
             |node: Option<NodeIx>| node.filter(|it| from != to && scene.world.place_of(*it) == Some(place));
-        let (record, taker, loser) = (record.clone(), own(to), own(from));
+        let record = record.clone();
+        let taker = own(to);
+        let loser = own(from);
         Some(Move { record, place, at_ns, from, to, from_epoch, to_epoch, abandoned, cause, taker, loser })
     }
 

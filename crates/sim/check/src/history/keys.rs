@@ -137,7 +137,9 @@ impl KeyHistory<'_> {
     fn settle(&mut self, seen: &BTreeMap<u64, u64>) {
         let calls = std::mem::take(&mut self.calls).into_iter().zip(std::mem::take(&mut self.sources));
         for (mut call, source) in calls {
-            if let Some(number) = written(&call.act).filter(|_| call.told_ns.is_none()) {
+            if let Some(number) = written(&call.act)
+                && call.told_ns.is_none()
+            {
                 match (seen.get(&number), &mut call.act) {
                     (Some(told_ns), _) => call.told_ns = Some((*told_ns).max(call.invoked_ns)),
                     (None, Act::Append { element, .. }) => *element = UNSEEN,
@@ -191,7 +193,8 @@ const fn written(act: &Act) -> Option<u64> {
 /// When each number was first read.
 fn first_seen(calls: &[ObjectCall]) -> BTreeMap<u64, u64> {
     let mut seen: BTreeMap<u64, u64> = BTreeMap::new();
-    let (mut last, mut last_ns): (&[u64], u64) = (&[], 0);
+    let mut last: &[u64] = &[];
+    let mut last_ns: u64 = 0;
     for call in calls {
         let Some(told_ns) = call.told_ns else { continue };
         let numbers: &[u64] = match &call.act {

@@ -89,7 +89,8 @@ fn backward(key: &KeyHistory<'_>, measure: &mut Measure) {
     }
     let told_ns = |index: usize| key.calls[index].told_ns.unwrap_or(u64::MAX);
     for reads in readers.values() {
-        let (mut by_begin, mut by_answer) = (reads.clone(), reads.clone());
+        let mut by_begin = reads.clone();
+        let mut by_answer = reads.clone();
         by_begin.shared_sort_by_key(|index| key.calls[*index].invoked_ns);
         by_answer.shared_sort_by_key(|index| told_ns(*index));
         let mut before = by_answer.into_iter().peekable();

@@ -59,7 +59,8 @@ impl Lists {
     }
 
     fn append(&mut self, list: u32, element: u64) -> u32 {
-        let (length, next) = (self.length(list) + 1, self.lists.len() as u32 + 1);
+        let length = self.length(list) + 1;
+        let next = self.lists.len() as u32 + 1;
         let lists = &mut self.lists;
         *self.longer.entry((list, element)).or_insert_with(|| {
             lists.push((list, element, length));

@@ -180,7 +180,10 @@ impl<'a> LinearizationSearch<'a> {
                 continue;
             }
             for place in 0..self.places.len() {
-                let Some(call) = self.places[place].filter(|_| done & (1 << place) == 0) else { continue };
+                let Some(call) = self.places[place] else { continue };
+                if done & (1 << place) != 0 {
+                    continue;
+                }
                 if self.act(call).is_read() || self.identical_is_pending(call, done) {
                     continue;
                 }
@@ -196,7 +199,10 @@ impl<'a> LinearizationSearch<'a> {
     /// Applies all reads in progress that match the state.
     fn take_reads(&mut self, (state, mut done): Configuration, mut link: u32) -> (Configuration, u32) {
         for place in 0..self.places.len() {
-            let Some(call) = self.places[place].filter(|_| done & (1 << place) == 0) else { continue };
+            let Some(call) = self.places[place] else { continue };
+            if done & (1 << place) != 0 {
+                continue;
+            }
             let calls = self.calls;
             let act = &calls[call as usize].act;
             if act.is_read() && act.apply(state, &mut self.lists).is_some() {

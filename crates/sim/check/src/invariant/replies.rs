@@ -23,7 +23,8 @@ pub(crate) fn judge_replies(
     sorted.shared_sort_by_key(|it| it.connection);
     for connection in sorted.chunk_by(|one, other| one.connection == other.connection) {
         for (index, &exchange) in connection.iter().enumerate() {
-            let (node, earlier) = (&exchange.node, &connection[..index]);
+            let node = &exchange.node;
+            let earlier = &connection[..index];
             let (Some((now_ns, _)), Some(what)) = (&exchange.reply, check(exchange, earlier)) else {
                 continue;
             };

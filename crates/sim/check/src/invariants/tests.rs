@@ -32,7 +32,8 @@ fn ids_count_up_and_every_invariant_cites_a_rule() {
 #[test]
 fn the_manual_describes_each_invariant() {
     let page = include_str!("../../../../../docs/invariants.md");
-    let (mut renewed, mut rest) = (String::new(), page);
+    let mut renewed = String::new();
+    let mut rest = page;
     for part in [sections(FindingKind::Safety), sections(FindingKind::Liveness), single_nodes()] {
         let (before, old) = rest.split_once(BEGIN).expect("the page has three generated parts");
         (_, rest) = old.split_once(END).expect("a generated part has an end");
@@ -43,7 +44,8 @@ fn the_manual_describes_each_invariant() {
 
 /// The sections come in the order of their first invariants.
 fn sections(kind: FindingKind) -> String {
-    let (mut text, mut written) = (String::new(), Vec::new());
+    let mut text = String::new();
+    let mut written = Vec::new();
     for section in of_kind(kind).map(|it| it.section) {
         if written.contains(&section) {
             continue;

@@ -183,7 +183,8 @@ impl DataSet {
             return None;
         }
         self.look_at((Slot::FIRST, Slot::LAST), history, &Server::all(world), world);
-        let (mut losses, mut disks) = (BTreeMap::new(), LiteMap::new());
+        let mut losses = BTreeMap::new();
+        let mut disks = LiteMap::new();
         for ((slot, name), key) in &self.keys {
             let (at_ns, master) = key.missing.unwrap_or((world.now_ns(), key.home));
             let is_unserved = key.missing.is_none();

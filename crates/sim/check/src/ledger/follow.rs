@@ -53,7 +53,9 @@ pub(super) enum Symptom {
 pub(super) fn fate(write: Missing<'_>, history: &History, world: &dyn WorldView) -> Fate {
     let Missing { trail, slot, symptom, .. } = write;
     let edited_since = |since_ns| {
-        let (key, edits, period) = (write.key?, &history.edits, (trail.invoked_ns, world.now_ns()));
+        let key = write.key?;
+        let edits = &history.edits;
+        let period = (trail.invoked_ns, world.now_ns());
         let change = edits.changes(key, slot).filter(|it| it.at_ns >= since_ns).max_by_key(|it| it.at_ns);
         let edit = change.or_else(|| edits.expiries(key, slot, period, history.clock_spread_ns()).next())?;
         Some(Fate::by(LossCause::Deleted, edit))
@@ -146,7 +148,8 @@ impl<'a> Copies<'a> {
     }
 
     fn take(&mut self, number: usize, step: &Step) {
-        let (place, event) = (step.place, &step.record);
+        let place = step.place;
+        let event = &step.record;
         match step.kind {
             // What it will load is not known yet, and has not decided what its successor has.
             StepKind::Restart { loaded: Load::Nothing, is_wiped: false, .. }
@@ -229,8 +232,8 @@ impl<'a> Copies<'a> {
                 false => (LossCause::NoCopyLeft, kept_until_ns),
             };
             let has_received = |it: Place| {
-                let (link, offset) =
-                    (self.history.hosts[it].link, self.world.node(it).map(|node| node.offset()));
+                let link = self.history.hosts[it].link;
+                let offset = self.world.node(it).map(|node| node.offset());
                 let position = link.stream.zip(offset).map(|(stream, offset)| Position { stream, offset });
                 self.world.node(it).is_some_and(|node| !node.is_loading()) && self.is_within(position)
             };
@@ -262,7 +265,8 @@ impl<'a> Copies<'a> {
     /// A replica takes the place of `master`.
     fn promote(&mut self, replica: Place, master: Option<Place>, promotion: Promotion, event: &Arc<Record>) {
         let Promotion { link, position, how, .. } = promotion;
-        let (trail, before) = (self.write.trail, master.and_then(|it| self.copies.get(&it)).cloned());
+        let trail = self.write.trail;
+        let before = master.and_then(|it| self.copies.get(&it)).cloned();
         // A request that was retried across this promotion lies beyond the offset of the promotion.
         if self.copies.get(&replica).is_some_and(|own| own.must_have && own.since_ns > event.at_ns) {
             return;
@@ -307,8 +311,10 @@ impl<'a> Copies<'a> {
         promotion: Promotion,
         event: &Record,
     ) -> LossCause {
-        let (Trail { invoked_ns, told_ns, by, .. }, link) = (self.write.trail, promotion.link);
-        let (old, new) = (&self.history.hosts[master], &self.history.hosts[replica]);
+        let Trail { invoked_ns, told_ns, by, .. } = self.write.trail;
+        let link = promotion.link;
+        let old = &self.history.hosts[master];
+        let new = &self.history.hosts[replica];
         let since_ns = self.copies.get(&master).map_or(told_ns, |copy| copy.since_ns);
         let is_following =
             promotion.replaced == Some(master) && link.down_ns != Some(0) && link.adopted.is_none();
@@ -372,7 +378,8 @@ impl<'a> Copies<'a> {
         how: &Handover,
         event: &Arc<Record>,
     ) -> Fate {
-        let (slot, told_ns) = (self.write.slot, self.write.trail.told_ns);
+        let slot = self.write.slot;
+        let told_ns = self.write.trail.told_ns;
         let undone = |replaced| self.undone_move(number, to, replaced);
         let cause = match *how {
             Handover::Command { ref left_behind } => {
@@ -571,7 +578,8 @@ impl<'a> Copies<'a> {
 
     /// From this event on the copy must have the write, and its loss would break `promise`.
     fn receive(&mut self, place: Place, promise: LossCause, position: Option<Position>, event: &Arc<Record>) {
-        let (fate, since_ns) = (Fate::by(promise, event), event.at_ns);
+        let fate = Fate::by(promise, event);
+        let since_ns = event.at_ns;
         self.copies.insert(place, DataCopy { fate, must_have: true, position, since_ns, importer: None });
     }
 

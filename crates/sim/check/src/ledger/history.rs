@@ -221,7 +221,9 @@ impl History {
                 self.arrivals.insert(slot, (place, self.steps.len()));
             }
             Event::KeysMigrated { slot, left, stay } => {
-                if let Some(&(target, accepted)) = self.arrivals.get(&slot).filter(|_| left > 0) {
+                if let Some(&(target, accepted)) = self.arrivals.get(&slot)
+                    && left > 0
+                {
                     self.push(record, place, Scope::One(slot), StepKind::Migrate { target, accepted });
                 }
                 if stay > 0 {
@@ -301,7 +303,8 @@ impl History {
                 self.release(place, &slots.0, record, &|_, _| Handover::Unexplained);
             }
             Event::Started { .. } => {
-                let (before, now) = (self.claimed[place.index()].clone(), own_slots(place, world));
+                let before = self.claimed[place.index()].clone();
+                let now = own_slots(place, world);
                 self.release(place, &before.without(&now), record, &|_, _| Handover::Restart);
                 self.claim(place, &now.without(&before), record, &|_, _| Handover::Restart);
             }

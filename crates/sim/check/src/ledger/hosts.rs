@@ -155,7 +155,8 @@ impl Hosts {
 
 impl Host {
     fn note(&mut self, record: &Record) {
-        let (at_ns, link) = (record.at_ns, &mut self.link);
+        let at_ns = record.at_ns;
+        let link = &mut self.link;
         match record.event {
             Event::ReplicationError { ref command, ref error, .. }
                 if command.is_empty() && is_protocol_error(error) =>

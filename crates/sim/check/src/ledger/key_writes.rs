@@ -212,7 +212,8 @@ impl KeyWrites {
             return;
         }
         let copy = contents_at(owner.look.place, key, world);
-        let (has_key, contents) = (copy.is_some(), copy.unwrap_or_default());
+        let has_key = copy.is_some();
+        let contents = copy.unwrap_or_default();
         self.look_at_blocks(&contents, owner.look, now_ns);
         if self.has_all_numbers(&contents, owner.look) {
             return;
@@ -286,7 +287,9 @@ impl KeyWrites {
 
     /// Makes the next comparison look at each write from this index on.
     pub(super) fn forget_found(&mut self, from: usize) {
-        if let Some(look) = self.found_by.filter(|_| from < self.found.0) {
+        if let Some(look) = self.found_by
+            && from < self.found.0
+        {
             self.acks[from..self.found.0].iter_mut().for_each(|ack| ack.trail.see(look));
             self.found.0 = from;
         }
@@ -364,7 +367,10 @@ impl KeyWrites {
 
     pub(super) fn losses(&self, key: &Arc<str>) -> impl Iterator<Item = (Loss, Fate)> {
         let missing = self.acks.iter().filter_map(|ack| {
-            let gone = ack.gone.as_deref().filter(|_| !self.uses.is_mixed())?;
+            let gone = ack.gone.as_deref()?;
+            if self.uses.is_mixed() {
+                return None;
+            }
             (!self.removals.may_explain(&ack.change)).then_some((ack, gone))
         });
         // A BLPOP without a reply accounts first for an element whose absence no fault explains.

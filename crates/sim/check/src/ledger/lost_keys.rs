@@ -30,7 +30,8 @@ impl WriteLedger {
         let data = self.data_set.losses(&is_of_client, &self.history, world)?;
         let servers = Server::all(world);
         let is_absent = |(database, key): &(u32, &[u8])| {
-            let (slot, lacks) = (key_slot(key), |place| world.key_state(place, *database, key).is_none());
+            let slot = key_slot(key);
+            let lacks = |place| world.key_state(place, *database, key).is_none();
             match owner(slot, &self.history, &servers) {
                 Some(master) if open_towards(slot, master, world).is_none() => lacks(master),
                 _ => places(world).all(lacks),

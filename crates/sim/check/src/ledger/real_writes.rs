@@ -118,7 +118,8 @@ impl WriteLedger {
             (recorded.at_ns, recorded.at_ns),
             world,
         );
-        let (write, past) = (&recorded.write, &self.history);
+        let write = &recorded.write;
+        let past = &self.history;
         let seen = Sighting { state: write.before, clock_ms: write.clock_ms, place: recorded.place };
         let keys = self.real.databases.entry(write.database).or_default();
         let new = || KeyHistory {
@@ -182,12 +183,15 @@ impl WriteLedger {
         if self.real.count == 0 || world.has_real_members() {
             return;
         }
-        let (servers, past) = (Server::all(world), &self.history);
+        let servers = Server::all(world);
+        let past = &self.history;
         self.real.has_seen_binary |= servers.iter().any(|server| server.node.is_binary());
         if self.real.has_seen_binary {
             return;
         }
-        let (mut owners, receipts, gap) = (BTreeMap::new(), &self.receipts, &mut self.real.gap);
+        let mut owners = BTreeMap::new();
+        let receipts = &self.receipts;
+        let gap = &mut self.real.gap;
         *gap = None;
         let mut looks = BTreeMap::new();
         let mut leave_out = |history: &KeyHistory, why| {
@@ -228,7 +232,8 @@ impl WriteLedger {
                 let look =
                     looks.entry(place).or_insert_with(|| Arc::new(trail::Sighting::of(place, past, world)));
                 history.mark_all_but_path_to(present, look, |version| {
-                    let (connection, mut trail) = (version.connection?, version.trail());
+                    let connection = version.connection?;
+                    let mut trail = version.trail();
                     if let Some(wait) =
                         receipts.wait_after(connection, version.earlier_replies, version.at_ns)
                     {
@@ -301,8 +306,8 @@ impl RealWrites {
                     .for_each(KeyHistory::allow_deletion);
             }
             (Event::KeysChanged { slot: None, .. }, Some(place)) if self.count > 0 => {
-                let (slots, all) =
-                    (own_slots(place, world), self.databases.values_mut().flat_map(IndexMap::values_mut));
+                let slots = own_slots(place, world);
+                let all = self.databases.values_mut().flat_map(IndexMap::values_mut);
                 let is_here = |it: &&mut KeyHistory| slots.contains(it.slot) || it.was_last_written_at(place);
                 all.filter(is_here).for_each(KeyHistory::allow_deletion);
             }
@@ -315,7 +320,8 @@ impl KeyHistory {
     /// The index of the write that left this state; `None` for the state before all writes. `serves_since_ns` gives the
     /// time since which the node has served the slot.
     fn find(&self, seen: Sighting, serves_since_ns: impl FnOnce() -> u64) -> Option<usize> {
-        let (versions, last) = (&self.versions, self.versions.last()?);
+        let versions = &self.versions;
+        let last = self.versions.last()?;
         if last.place == seen.place && last.after == seen.state {
             return Some(versions.len() - 1);
         }
@@ -329,7 +335,8 @@ impl KeyHistory {
         let latest = versions.iter().rposition(|version| !version.is_missing);
         // The expiry of a field leaves a state that no write has made.
         let fits = |index: &usize| {
-            let (version, is_latest) = (&versions[*index], Some(*index) == latest);
+            let version = &versions[*index];
+            let is_latest = Some(*index) == latest;
             let may_have_changed = version.may_be_deleted || has_expired(version.after, seen);
             version.after == seen.state || may_have_changed && (seen.state.is_none() || is_latest)
         };

@@ -33,7 +33,8 @@ impl WriteLedger {
             let text = describe(&loss, counts[&group(&loss)]);
             let places = loss.acknowledged_by.into_iter().chain([loss.owner]).collect();
             let first_write = self.keys.get(&loss.key).and_then(|held| held.first_write());
-            let (key, now_ns) = (loss.key.as_bytes(), loss.noticed_ns);
+            let key = loss.key.as_bytes();
+            let now_ns = loss.noticed_ns;
             let violation = Violation::new(&DESCRIPTION, places, text).of_key(key).of_slot(key_slot(key));
             let violation = violation.in_case(case(&loss));
             let unreplicated_imports = Arc::clone(&unreplicated_imports);
@@ -50,7 +51,8 @@ fn describe(loss: &Loss, count: u64) -> String {
         LossCause::CleanMigration => "S10c",
         _ => "S10a",
     };
-    let (why, Loss { command, key, value, .. }) = (loss.cause.sentence(), loss);
+    let why = loss.cause.sentence();
+    let Loss { command, key, value, .. } = loss;
     let waited =
         loss.replicas.filter(|count| *count > 0).map(|count| format!(", for which WAIT returned {count}"));
     let waited = waited.unwrap_or_default();

@@ -28,7 +28,8 @@ impl LedgerBench {
 
     /// The same after a change to each node.
     pub(crate) fn with(change: impl FnMut(&mut FakeNode)) -> LedgerBench {
-        let (mut world, mut ledger) = (FakeWorld::new(3, 3), WriteLedger::default());
+        let mut world = FakeWorld::new(3, 3);
+        let mut ledger = WriteLedger::default();
         let mut checks = Checks::new(Setup::default());
         world.everywhere(change);
         ledger.start(&world);
@@ -49,7 +50,8 @@ impl LedgerBench {
 
     /// A write, which advances the offset of its node by 1.
     fn acknowledge(&mut self, at_ns: u64, by: u32, kind: OperationKind, outcome: OperationOutcome) {
-        let (unanswered, answered_by) = (outcome == OperationOutcome::Unknown, Some(Place(by)));
+        let unanswered = outcome == OperationOutcome::Unknown;
+        let answered_by = Some(Place(by));
         let plain = operation((at_ns, at_ns), kind, outcome);
         self.world.places[by as usize].node.offset.0 += 1;
         self.answer(Operation { key: KEY.into(), answered_by, unanswered, ..plain });
@@ -132,7 +134,8 @@ impl LedgerBench {
 
     /// Place 1 begins to import slot 0 from place 0.
     fn open_import(&mut self, at_ns: u64) {
-        let (mark, cause) = (SlotMark::Importing, OpenCause::Command);
+        let mark = SlotMark::Importing;
+        let cause = OpenCause::Command;
         self.event(at_ns, 1, Event::SlotOpened { slot: Slot::FIRST, mark, other: node(0), cause });
     }
 
@@ -145,7 +148,9 @@ impl LedgerBench {
 
     /// A stage of an atomic migration of slot 0 from place 0 to place 1, at its target.
     pub(crate) fn import_whole(&mut self, at_ns: u64, stage: SlotMigrationStage) {
-        let (mark, other, slots) = (SlotMark::Importing, node(0), moved_slots([0]));
+        let mark = SlotMark::Importing;
+        let other = node(0);
+        let slots = moved_slots([0]);
         self.event(at_ns, 1, Event::SlotMigration { mark, other, slots, count: 1, first: 0, stage });
     }
 
@@ -211,7 +216,8 @@ fn ep_6_of_two_owners_with_one_epoch_none_is_asked_before_it_is_settled() {
     desk.world.places[0].node.peer_mut(node(0)).config_epoch = Epoch(9);
     desk.promoted(2 * SECOND, PromotionCause::Election);
     assert_eq!(desk.end(2 * SECOND), []);
-    let (epoch, cause) = (Epoch(10), EpochCause::Collision);
+    let epoch = Epoch(10);
+    let cause = EpochCause::Collision;
     desk.world.places[3].node.peer_mut(node(3)).config_epoch = epoch;
     desk.event(3 * SECOND, 3, Event::ConfigEpochChanged { epoch, cause });
     desk.holds(3, "2");

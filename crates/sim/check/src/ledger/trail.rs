@@ -87,7 +87,8 @@ impl Trail {
 impl Sighting {
     /// A look at a copy now.
     pub(super) fn of(place: Place, history: &History, world: &dyn WorldView) -> Sighting {
-        let (position, now_ns) = (history.hosts.position(place, world), world.now_ns());
+        let position = history.hosts.position(place, world);
+        let now_ns = world.now_ns();
         Sighting { place, position, since_ns: now_ns, last: (history.steps.len(), now_ns) }
     }
 

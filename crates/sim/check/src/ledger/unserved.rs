@@ -56,7 +56,8 @@ impl Unserved {
 impl WriteLedger {
     /// Finds the writes in slots without a serving node, and those in incomplete migrations.
     pub(super) fn look_for_unserved(&self, world: &dyn WorldView) -> Unserved {
-        let (mut unserved, mut disks) = (Unserved::default(), Disks::default());
+        let mut unserved = Unserved::default();
+        let mut disks = Disks::default();
         let servers = Server::all(world);
         for (slot, keys) in &self.by_slot {
             let readers: Vec<Place> =

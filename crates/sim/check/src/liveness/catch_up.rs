@@ -147,7 +147,8 @@ pub(crate) fn unfinished_sync(world: &dyn WorldView) -> Option<String> {
 
 impl Lag {
     fn of(replica: Place, since_ns: u64, scene: Scene<'_>) -> Option<Lag> {
-        let (node, (master, leader)) = (scene.running(replica)?, reachable_master(replica, scene)?);
+        let node = scene.running(replica)?;
+        let (master, leader) = reachable_master(replica, scene)?;
         // A dead connection, or another replica's stuck sync, lasts until its timeout. The sync may then just miss one
         // that begins for another replica.
         let timeout_s = node.settings().repl_timeout.max(leader.settings().repl_timeout);
@@ -200,8 +201,10 @@ impl Lag {
 
     fn report(self, since_ns: u64, scene: Scene<'_>, findings: &mut dyn Findings) {
         let Some(node) = scene.running(self.replica) else { return };
-        let (replica, master) = (scene.place_name(self.replica), scene.place_name(self.master));
-        let (offset, waited_ms) = (node.offset(), (scene.now_ns - since_ns) / 1_000_000);
+        let replica = scene.place_name(self.replica);
+        let master = scene.place_name(self.master);
+        let offset = node.offset();
+        let waited_ms = (scene.now_ns - since_ns) / 1_000_000;
         // A sync that starts again and again makes no progress.
         let is_syncing = node.is_in_full_sync() && self.aborted_syncs < 2;
         let is_advancing = node.replication_up() && self.from < offset && offset < self.target;

@@ -167,7 +167,8 @@ impl Detection {
             (("mark it FAIL", "mark it FAIL"), None)
         };
         for place in blind {
-            let (name, dead_name) = (scene.place_name(place), scene.place_name(home));
+            let name = scene.place_name(place);
+            let dead_name = scene.place_name(home);
             let text = format!("{dead_name} stopped responding, and {name} did not {what} in time.");
             let case = format!("N stopped responding, and N did not {case} in time.");
             let violation = Violation::new(&DESCRIPTION, vec![place, home], text).in_case(case).with(flag);

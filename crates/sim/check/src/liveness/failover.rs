@@ -254,8 +254,8 @@ impl FailedMaster {
         let text = format!("{name} failed and no replica has taken its slots in time; {why}.");
         let case = format!("N failed and no replica has taken its slots in time; {case}.");
         let places: Vec<_> = candidates.iter().map(|it| it.place).chain([self.place]).collect();
-        let (vacancy, epoch) =
-            (Vacancy { master, place: self.place, failed_ns: self.since_ns, candidates }, self.epoch);
+        let vacancy = Vacancy { master, place: self.place, failed_ns: self.since_ns, candidates };
+        let epoch = self.epoch;
         findings.report_slots(scene, self.slots.clone(), &|slot: Slot| {
             let persists = move |scene: Scene<'_>| {
                 !untaken(master, epoch, &SlotSet::range(slot, slot), scene).is_empty()
@@ -345,7 +345,8 @@ mod tests {
 
     #[test]
     fn every_slot_needs_a_new_owner() {
-        let (mut bench, first) = (CheckBench::new(3, 3), Slot::new(0).expect("a slot"));
+        let mut bench = CheckBench::new(3, 3);
+        let first = Slot::new(0).expect("a slot");
         bench.crash(0);
         bench.world.places[1].node.peer_mut(node(1)).slots.insert(first);
         bench.event(1, moved(0, 1, 2, false));

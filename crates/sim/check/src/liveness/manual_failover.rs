@@ -192,7 +192,8 @@ impl ManualFailoverEnds {
         if !node.state_ok() || node.owner(writable.slot) != Some(node.me()) {
             return;
         }
-        let (name, slack_ns) = (scene.place_name(place), 2 * scene.facts.timing.cron_ns);
+        let name = scene.place_name(place);
+        let slack_ns = 2 * scene.facts.timing.cron_ns;
         let looks_ns =
             [writable.pause_end_ns.saturating_sub(slack_ns), writable.pause_end_ns.saturating_add(slack_ns)];
         let is_paused = !node.accepts_write(writable.slot);
@@ -217,7 +218,8 @@ impl Pending {
     }
 
     fn violation(self, place: Place, scene: Scene<'_>) -> Violation {
-        let (name, ms) = (scene.place_name(place), (scene.now_ns - self.since_ns) / 1_000_000);
+        let name = scene.place_name(place);
+        let ms = (scene.now_ns - self.since_ns) / 1_000_000;
         let (text, case) = match self.replica {
             Some(_) => (
                 format!(

@@ -155,7 +155,8 @@ fn handshake_due_ns(place: Place, since_ns: u64, facts: &Facts) -> Option<u64> {
 /// process with another ID answers at its address (HS-7).
 fn judge_entry(place: Place, listed: NodeIx, scene: Scene<'_>) -> Option<Violation> {
     let home = scene.world.place_of(listed).filter(|home| *home != place && scene.connected(place, *home))?;
-    let (node, there) = (scene.running(place)?, scene.running(home)?);
+    let node = scene.running(place)?;
+    let there = scene.running(home)?;
     let violation =
         |(text, case): Clause| Violation::new(&DESCRIPTION, vec![place, home], text).in_case(case);
     let names = || (scene.place_name(place), scene.place_name(home));

@@ -142,7 +142,8 @@ fn marks(node: &dyn NodeView, mark: SlotMark) -> Vec<(Slot, NodeIx)> {
 
 /// Checks that an operator set a master's mark, and that the other end has not lost its own.
 fn half_open(place: Place, slot: Slot, mark: SlotMark, other: NodeIx, scene: Scene<'_>) -> Option<Violation> {
-    let (history, name) = (SlotHistory::read(slot, scene), scene.place_name(place));
+    let history = SlotHistory::read(slot, scene);
+    let name = scene.place_name(place);
     let opened = history
         .steps_at(place)
         .find(|it| matches!(it.event, Event::SlotOpened { mark: it, .. } if it == mark));

@@ -107,7 +107,8 @@ impl SettledState for Roles {
 
 impl WrongRole {
     fn of(place: Place, is_dispossessed: bool, scene: Scene<'_>) -> Option<WrongRole> {
-        let (node, claims) = (scene.running(place)?, &scene.facts.claims);
+        let node = scene.running(place)?;
+        let claims = &scene.facts.claims;
         let myself = node.peer(node.me())?;
         if !myself.flags.any(NodeFlags::SLAVE) {
             return (is_dispossessed && myself.slots.is_empty()).then_some(WrongRole::Emptied);

@@ -79,7 +79,8 @@ impl Invariant for Unfail {
             }
             once.close(start_ns);
             for (place, marked) in wrong_flags(with_slots, scene) {
-                let (name, marked_name) = (scene.place_name(place), scene.place_name(marked));
+                let name = scene.place_name(place);
+                let marked_name = scene.place_name(marked);
                 let text = format!("{name} still marks {marked_name} as FAIL although that node responds.");
                 let case = "N still marks N as FAIL although that node responds.";
                 let persists = move |scene: Scene<'_>| {

@@ -39,8 +39,10 @@ struct Packer<'a> {
 
 impl Block {
     pub(super) fn of(operations: &[Operation]) -> Block {
-        let (mut packer, mut rows, mut kinds, mut outcomes) =
-            (Packer::default(), Vec::new(), Vec::new(), Vec::new());
+        let mut packer = Packer::default();
+        let mut rows = Vec::new();
+        let mut kinds = Vec::new();
+        let mut outcomes = Vec::new();
         for it in operations {
             rows.push([
                 packer.text(&it.key),
@@ -250,7 +252,8 @@ mod tests {
     #[test]
     fn an_operation_on_a_register_takes_at_most_twelve_bytes() {
         let sample = |n: u64| {
-            let (at_ns, value) = (n * 5_000_000, 80_000 + mix(n) % 2000);
+            let at_ns = n * 5_000_000;
+            let value = 80_000 + mix(n) % 2000;
             let (kind, outcome) = match n % 2 {
                 0 => (Kind::Get, Outcome::Read(Some(value))),
                 _ => (Kind::Set(value), Outcome::Written),

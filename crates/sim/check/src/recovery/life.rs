@@ -125,10 +125,12 @@ impl Life {
     }
 
     pub(super) fn read_settings(&mut self, scene: Scene<'_>) {
-        let Some(settings) = scene.world.last_settings(self.place).filter(|_| self.ended_ns == u64::MAX)
-        else {
+        let Some(settings) = scene.world.last_settings(self.place) else {
             return;
         };
+        if self.ended_ns != u64::MAX {
+            return;
+        }
         self.sync_file.read_settings(settings);
         self.has_base &= settings.appendonly;
         let logging = match settings.appendfsync {
@@ -178,7 +180,8 @@ impl Life {
 
     /// Whether the file that the next process has read is one in which this master had to keep writes.
     pub(super) fn has_promised(&self, is_log: bool, scene: Scene<'_>) -> bool {
-        let (world, place) = (scene.world, self.place);
+        let world = scene.world;
+        let place = self.place;
         let is_read = |it: &Snapshot| {
             let is_same_file =
                 |node: &dyn NodeView| it.file.is_empty() || node.settings().dbfilename == it.file;
@@ -225,7 +228,8 @@ impl Life {
             let case = "which it had acknowledged before the save".to_owned();
             return Some((awaited(snapshot.saved_ns), why, case));
         }
-        let (age_ns, window_ns) = (self.awake_after(told_ns), EVERYSEC_NS + scene.facts.timing.round_trip_ns);
+        let age_ns = self.awake_after(told_ns);
+        let window_ns = EVERYSEC_NS + scene.facts.timing.round_trip_ns;
         let after = |limit_ns: u64, is_timed| {
             let by_ns = age_ns.checked_sub(limit_ns)?;
             Some(Deadline { due_ns: self.ended_ns - by_ns, by_ns, is_awaited: false, is_timed })
@@ -259,7 +263,8 @@ impl Life {
 
     /// For how long the process ran after a time, in ns.
     fn awake_after(&self, from_ns: u64) -> u64 {
-        let (mut awake_ns, mut at_ns) = (0, from_ns);
+        let mut awake_ns = 0;
+        let mut at_ns = from_ns;
         for (since_ns, until_ns) in self.sleeps.iter().chain([&(self.ended_ns, u64::MAX)]) {
             awake_ns += since_ns.saturating_sub(at_ns);
             at_ns = at_ns.max(*until_ns);

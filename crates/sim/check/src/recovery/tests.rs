@@ -24,7 +24,8 @@ impl CheckBench {
 
     pub(crate) fn answer(&mut self, kind: Kind, outcome: Outcome) {
         self.advance(2);
-        let (now_ns, unanswered) = (self.world.now_ns, outcome == Outcome::Unknown);
+        let now_ns = self.world.now_ns;
+        let unanswered = outcome == Outcome::Unknown;
         let plain = operation((now_ns - 1, now_ns), kind, outcome);
         let answered = Operation { answered_by: Some(Place(0)), unanswered, ..plain };
         self.checks.observe_operations(&[answered], &self.world);
@@ -78,9 +79,10 @@ fn ao_10_how_much_may_be_missing_depends_on_the_policy_and_the_death() {
 
 #[test]
 fn ao_5_every_kind_of_write_must_be_there_unless_the_clients_undid_it() {
-    let (session, lock) =
-        (|for_ms| Kind::SetFor { value: 2, for_ms }, Kind::Lock { token: 2, for_ms: 99_000 });
-    let (append, lost) = (|value| (Kind::Append(value), ONE), Outcome::Unknown);
+    let session = |for_ms| Kind::SetFor { value: 2, for_ms };
+    let lock = Kind::Lock { token: 2, for_ms: 99_000 };
+    let append = |value| (Kind::Append(value), ONE);
+    let lost = Outcome::Unknown;
     for (writes, value, fails) in [
         (vec![(Kind::Set(2), ONE)], "1", true),
         (vec![(Kind::Set(2), ONE), (Kind::Set(1), lost.clone())], "1", false),

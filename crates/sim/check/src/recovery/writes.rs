@@ -47,8 +47,11 @@ impl<'a> Write<'a> {
         outcome: &OperationOutcome,
         (invoked_ns, told_ns): (u64, u64),
     ) -> Option<Write<'a>> {
-        let (slot, change) = (key_slot(key.as_bytes()), ValueChange::of(kind, outcome)?);
-        let (key, kind, by_others) = (Arc::clone(key), kind.clone(), ByOthers::default());
+        let slot = key_slot(key.as_bytes());
+        let change = ValueChange::of(kind, outcome)?;
+        let key = Arc::clone(key);
+        let kind = kind.clone();
+        let by_others = ByOthers::default();
         Some(Write { key, slot, kind, change, invoked_ns, told_ns, is_torn: false, by_others })
     }
 }
@@ -76,21 +79,23 @@ pub(super) fn compare<'a>(
 ) -> Comparison<'a> {
     let operations = operations.filter(|it| it.invoked_ns <= life.ended_ns);
     let keys = load_keys(life, operations.clone(), scene);
-    let (changes, mut comparison) = (OtherChanges::of(life, scene), Comparison::default());
+    let changes = OtherChanges::of(life, scene);
+    let mut comparison = Comparison::default();
     let clock_ns = scene.now_ns.saturating_add(life.clock_skew_ns(scene));
     // Later versions delete the keys of foreign slots right after the load (BT-7).
     let is_shown =
         |slot| !node.series().has(Change::ForeignKeysAreDeleted) || node.owner(slot) == Some(node.me());
     for operation in operations.filter(|it| it.invoked_ns >= life.master_ns) {
         let is_told = operation.answered_by == Some(life.place) && operation.outcome.is_ok();
-        let (invoked_ns, told_ns) =
-            (operation.invoked_ns, if is_told { operation.told_ns } else { u64::MAX });
+        let invoked_ns = operation.invoked_ns;
+        let told_ns = if is_told { operation.told_ns } else { u64::MAX };
         // Even a transaction without a reply must be whole.
         let is_open = operation.unanswered && parts(&operation).nth(1).is_some();
         if !(is_told || is_open) || is_log && !life.has_logged(invoked_ns, told_ns) {
             continue;
         }
-        let (first_missing, mut is_there) = (comparison.missing.len(), false);
+        let first_missing = comparison.missing.len();
+        let mut is_there = false;
         for (key, kind, outcome) in parts(&operation).filter(|part| is_open || part.2.is_ok()) {
             let write = Write::new(key, kind, outcome, (invoked_ns, told_ns));
             let Some(mut write) = write.filter(|it| is_shown(it.slot)) else { continue };
@@ -261,7 +266,9 @@ impl<'a> OtherChanges<'a> {
 
     /// What these events, commands and their TTLs have done to the key of a write.
     fn since(&self, write: &Write<'_>, life: &Life, scene: Scene<'a>) -> ByOthers<'a> {
-        let (key, slot, edits) = (write.key.as_bytes(), write.slot, &scene.facts.edits);
+        let key = write.key.as_bytes();
+        let slot = write.slot;
+        let edits = &scene.facts.edits;
         let range = self.ranges.iter().rfind(|(slots, _)| slots.contains(slot)).map(|(_, record)| record);
         let all = [self.keys.get(key), self.slots.get(&slot), range];
         let is_in_life = |it: &&Record| it.place == Some(life.place) && it.at_ns >= life.started_ns;

@@ -152,7 +152,8 @@ impl Closure {
     }
 
     fn join(&mut self, one: NodeIx, other: NodeIx) {
-        let (one, other) = (self.root(one), self.root(other));
+        let one = self.root(one);
+        let other = self.root(other);
         self.parents.insert(one.max(other), one.min(other));
     }
 
@@ -212,7 +213,8 @@ fn judge_identity(place: Place, scene: Scene<'_>, findings: &mut dyn Findings) {
     let Some(me) = scene.facts.identity(place) else { return };
     let twin = scene.all_running().find(|(other, node)| *other != place && node.me() == me);
     if let Some((other, _)) = twin {
-        let (name, twin) = (scene.place_name(place), scene.place_name(other));
+        let name = scene.place_name(place);
+        let twin = scene.place_name(other);
         let text = format!("{name} and {twin} both run under the id {}.", scene.world.id(me).short());
         let case = "N both run under the id N.";
         findings.report(scene, Violation::new(&DESCRIPTION, vec![place, other], text).in_case(case));

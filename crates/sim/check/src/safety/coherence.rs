@@ -153,7 +153,8 @@ fn judge_release(
     let master_of = |node| view.peer(node).and_then(|seen| seen.master);
     let Some(successor) = master_of(owner).filter(|it| master_of(*it) == Some(owner)) else { return };
     if view.series().has(Change::SuccessorIsKnown) && has_one_shard_id(place, [owner, successor], scene) {
-        let (owner, successor) = (scene.name(owner), scene.name(successor));
+        let owner = scene.name(owner);
+        let successor = scene.name(successor);
         let what = (
             format!(
                 "the slots of {owner} lost their owner when it became a replica of its own replica {successor}"

@@ -175,7 +175,8 @@ impl DoubleService {
     }
 
     fn find_isolated(&mut self, scene: Scene<'_>) {
-        let (owners, now_ns) = (scene.facts.claims.true_owners(), scene.now_ns);
+        let owners = scene.facts.claims.true_owners();
+        let now_ns = scene.now_ns;
         let all_before = std::mem::take(&mut self.isolated);
         let running: Vec<Place> =
             owners.iter().copied().filter(|owner| scene.running(*owner).is_some()).collect();
@@ -202,7 +203,8 @@ impl DoubleService {
 
     /// Starts, continues and ends conflicts.
     fn find_conflicts(&mut self, scene: Scene<'_>) {
-        let (all_before, now_ns) = (std::mem::take(&mut self.open), scene.now_ns);
+        let all_before = std::mem::take(&mut self.open);
+        let now_ns = scene.now_ns;
         for (a, b) in scene.facts.claims.overlaps().filter(|pair| both_serve(*pair, scene)) {
             let pair = if epoch(a, scene) <= epoch(b, scene) { (a, b) } else { (b, a) };
             let before = all_before.get(&pair);
@@ -220,7 +222,8 @@ impl DoubleService {
     }
 
     fn limit_ns(&self, (lower, higher): (Place, Place), conflict: Conflict, scene: Scene<'_>) -> (u64, u64) {
-        let (facts, round_ns) = (scene.facts, scene.facts.timing.heartbeats());
+        let facts = scene.facts;
+        let round_ns = scene.facts.timing.heartbeats();
         let awake_ns = |place| facts.awake_since(place).max(scene.without_cron_until_ns(place));
         let rounds = if epoch(lower, scene) == epoch(higher, scene) { 1 } else { 2 };
         let Some(isolation) = self.isolated.get(&lower).filter(|_| rounds == 2) else {
@@ -243,8 +246,8 @@ impl DoubleService {
             .max(isolation.reinforced_ns)
             .map_or(0, |it| it + round_ns);
         // A node that starts takes that moment for the time of every last PONG, and gossips it too.
-        let (lonely_ns, fence_ns) =
-            (isolation.heard_ns.max(isolation.outnumbered_ns.unwrap_or(0)), facts.timing.fence());
+        let lonely_ns = isolation.heard_ns.max(isolation.outnumbered_ns.unwrap_or(0));
+        let fence_ns = facts.timing.fence();
         let starts = facts.places().filter(|it| scene.connected(*it, lower)).map(|it| facts.awake_since(it));
         let start_ns = starts
             .filter(|at_ns| *at_ns <= lonely_ns + fence_ns)
@@ -275,7 +278,9 @@ fn report(
     findings: &mut dyn Findings,
 ) {
     let Some((old, new)) = scene.facts.claims.of(lower).zip(scene.facts.claims.of(higher)) else { return };
-    let (name, rival, epochs) = (scene.place_name(lower), scene.place_name(higher), (old.epoch, new.epoch));
+    let name = scene.place_name(lower);
+    let rival = scene.place_name(higher);
+    let epochs = (old.epoch, new.epoch);
     let ms_since = |at_ns| (scene.now_ns - at_ns) / 1_000_000;
     let cut_off = isolation.map_or(String::new(), |it| {
         format!(", and {name} has been cut off from the majority for {} ms", ms_since(it.heard_ns))

@@ -161,7 +161,8 @@ mod tests {
 
     #[test]
     fn so_2_a_replica_moves_no_slot_even_at_a_greater_epoch() {
-        let (mut bench, mut event) = (CheckBench::new(3, 1), moved(0, 3, 5, false));
+        let mut bench = CheckBench::new(3, 1);
+        let mut event = moved(0, 3, 5, false);
         if let Event::SlotsMoved { cause, .. } = &mut event {
             *cause = BindCause::ReplicaClaim;
         }

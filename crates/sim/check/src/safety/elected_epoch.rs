@@ -43,7 +43,8 @@ impl Invariant for ElectedEpoch {
         let Some(win) = Win::of(record, scene, &|_| true) else { return };
         let first = self.wins.entry(epoch).or_insert_with(|| win.clone());
         if first.node != win.node {
-            let (one, other) = (scene.name(first.node), scene.name(win.node));
+            let one = scene.name(first.node);
+            let other = scene.name(win.node);
             let text = format!("{one} and {other} were both elected in epoch {epoch}.");
             let case = "N were both elected in epoch #.";
             let violation = Violation::new(&DESCRIPTION, vec![first.place, win.place], text).in_case(case);

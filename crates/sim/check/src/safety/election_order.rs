@@ -146,8 +146,8 @@ impl Schedule {
     fn was_read(&self, sender: NodeIx, receiver: Place, scene: Scene<'_>) -> bool {
         let Some(view) = scene.running(receiver) else { return false };
         let ns = |unix_ms| scene.world.virtual_ns(receiver, unix_ms);
-        let (now_ns, round_trip_ns) =
-            (scene.now_ns.cast_signed(), scene.facts.timing.round_trip_ns.cast_signed());
+        let now_ns = scene.now_ns.cast_signed();
+        let round_trip_ns = scene.facts.timing.round_trip_ns.cast_signed();
         let since_schedule = self.at_ns.cast_signed() - 1_000_000..now_ns - 1_000_000;
         view.data_received_ms(sender).is_some_and(|read| since_schedule.contains(&ns(read)))
             && view.ping_sent_ms(sender).is_none_or(|sent| now_ns - ns(sent) <= round_trip_ns)

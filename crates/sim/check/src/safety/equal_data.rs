@@ -130,13 +130,16 @@ impl EqualData {
         let Some(&StreamMark { data: first, by, at_ns }) = self.marks.get(&(stream, offset)) else {
             return self.remember((stream, offset), StreamMark { data, by: place, at_ns: scene.now_ns });
         };
-        let (gap, before) = (data.0.wrapping_sub(first.0), self.reported.get(&(by, place)).copied());
+        let gap = data.0.wrapping_sub(first.0);
+        let before = self.reported.get(&(by, place)).copied();
         if gap == 0 || before == Some((gap, true)) {
             return;
         }
         let violation = |part: &str, case: &str, difference: Difference| {
-            let (one, other) = (scene.place_name(place), scene.place_name(by));
-            let (seconds, millis) = (at_ns / 1_000_000_000, at_ns / 1_000_000 % 1_000);
+            let one = scene.place_name(place);
+            let other = scene.place_name(by);
+            let seconds = at_ns / 1_000_000_000;
+            let millis = at_ns / 1_000_000 % 1_000;
             let text = match place == by {
                 true => format!(
                     "The data of {one} has changed since T+{seconds:02}.{millis:03}s without a replicated write: at \
@@ -204,7 +207,8 @@ fn marked_point(event: &Event) -> Option<DataPoint> {
 /// The slots in which two nodes differ, and whether these make up the whole `gap` between their digests. `None` unless
 /// their present data still have this gap.
 fn locate(one: Place, other: Place, gap: u64, scene: Scene<'_>) -> Option<(SlotSet, bool)> {
-    let (one, other) = (scene.world.node(one)?, scene.world.node(other)?);
+    let one = scene.world.node(one)?;
+    let other = scene.world.node(other)?;
     if other.data()?.data.0.wrapping_sub(one.data()?.data.0) != gap {
         return None;
     }
@@ -342,7 +346,8 @@ mod tests {
 
     #[test]
     fn a_busy_shard_does_not_displace_the_last_offset_of_an_idle_one() {
-        let (mut checker, busy) = (EqualData::default(), ReplicationId([8; 5]));
+        let mut checker = EqualData::default();
+        let busy = ReplicationId([8; 5]);
         let mark = StreamMark { data: DataDigest(1), by: Place(0), at_ns: 0 };
         (1..=2).for_each(|offset| checker.remember((STREAM, Offset(offset)), mark));
         (0..KEPT as i64).for_each(|offset| checker.remember((busy, Offset(offset)), mark));

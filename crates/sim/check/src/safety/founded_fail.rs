@@ -102,7 +102,8 @@ impl Invariant for FoundedFail {
 
     fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         let Some(place) = record.place else { return };
-        let (view, node) = (self.views.entry(place).or_default(), scene.world.node(place));
+        let view = self.views.entry(place).or_default();
+        let node = scene.world.node(place);
         match record.event {
             Event::Started { .. } => *view = node.map(Suspicions::of_file).unwrap_or_default(),
             Event::Pfail { subject } => _ = view.own.insert(subject),
@@ -203,7 +204,8 @@ impl Suspicions {
         scene: Scene<'_>,
     ) -> Option<(Clause, Unfounded)> {
         let changes = scene.turn.with_later_role_changes();
-        let (me, turn) = (view.me(), Turn::at(&changes, 0));
+        let me = view.me();
+        let turn = Turn::at(&changes, 0);
         let is_demotion = |event: &Event| matches!(event, Event::Reconfigured { was_master: true, .. });
         let leads = |node: NodeIx| match node == me {
             true => is_master(view) || turn.later().any(is_demotion),
@@ -216,7 +218,8 @@ impl Suspicions {
         let is_voter = |node: &NodeIx| votes_now(*node) || is_unordered && votes_later(*node);
         let is_counted = |node: &NodeIx| votes_now(*node) && (!is_unordered || votes_later(*node));
         let size = view.table().into_iter().filter(is_counted).count() as u32;
-        let (needed, counted) = (needed_there.max(size / 2 + 1), reports + u32::from(own_vote));
+        let needed = needed_there.max(size / 2 + 1);
+        let counted = reports + u32::from(own_vote);
         let reporters = self.reporters(subject).into_iter();
         let (voters, others): (Vec<_>, Vec<_>) = reporters.chain(own_vote.then_some(me)).partition(is_voter);
         let own = u32::from(voters.contains(&me));

@@ -83,9 +83,12 @@ impl SettledState for KeyPlacement {
         for &(holder, node) in groups(scene).iter().flat_map(|group| &group.members) {
             for history in self.classes(stray_slots(node), scene) {
                 let slot = history.slot;
-                let Some(owner) = node.owner(slot).filter(|_| !is_arriving(&history, holder, scene)) else {
+                let Some(owner) = node.owner(slot) else {
                     continue;
                 };
+                if is_arriving(&history, holder, scene) {
+                    continue;
+                }
                 let text = format!(
                     "{} has {} keys of slot {slot}, which belongs to {}, and does not import it.",
                     scene.place_name(holder),

@@ -108,7 +108,8 @@ impl LegalVote {
         let Some(Some(request)) = self.requests.get(&(vote.candidate, vote.epoch)) else { return };
         for (_, claim) in scene.facts.claims.owning().filter(|(_, it)| !it.slots.is_disjoint(&request.slots))
         {
-            let (owner, asked) = (claim.node, request.config_epoch);
+            let owner = claim.node;
+            let asked = request.config_epoch;
             let Some(theirs) = vote.known_epoch(owner, scene).filter(|theirs| *theirs > asked) else {
                 continue;
             };
@@ -132,7 +133,8 @@ impl LegalVote {
 impl Vote<'_> {
     /// Why the voter's own table forbids the vote.
     fn objection(self, scene: Scene<'_>) -> Option<Clause> {
-        let (Vote { voter, candidate, master, .. }, turn) = (self, scene.turn);
+        let Vote { voter, candidate, master, .. } = self;
+        let turn = scene.turn;
         let current = voter.current_epoch();
         Some(if !turn.is_master(voter, voter.me()) {
             ("it is a replica".to_owned(), "it is a replica")
@@ -167,7 +169,8 @@ impl Vote<'_> {
     }
 
     fn violation(self, (why, case): &Clause, scene: Scene<'_>) -> Violation {
-        let (voter, candidate) = (scene.place_name(self.place), scene.name(self.candidate));
+        let voter = scene.place_name(self.place);
+        let candidate = scene.name(self.candidate);
         let text = format!("{voter} voted for {candidate} in epoch {} although {why}.", self.epoch);
         let case = format!("N voted for N in epoch # although {case}.");
         let places = scene.places_of([self.candidate]).into_iter().chain([self.place]).collect();
@@ -263,8 +266,12 @@ mod tests {
         let voter = &mut bench.world.places[1].node;
         voter.move_slots(1, 2, Epoch(7));
         voter.follow(node(1), node(2));
-        let (from, to, slots) = (Some(node(1)), Some(node(2)), moved_slots([6000]));
-        let (from_epoch, to_epoch, cause) = (Epoch(2), Epoch(7), BindCause::Claim);
+        let from = Some(node(1));
+        let to = Some(node(2));
+        let slots = moved_slots([6000]);
+        let from_epoch = Epoch(2);
+        let to_epoch = Epoch(7);
+        let cause = BindCause::Claim;
         let lost = Event::SlotsMoved {
             from,
             to,

@@ -124,7 +124,8 @@ impl ManualGate {
     }
 
     fn judge_request(&self, place: Place, node: &dyn NodeView, scene: Scene<'_>) -> Option<Violation> {
-        let (handover, name) = (self.handovers.get(&place)?, scene.place_name(place));
+        let handover = self.handovers.get(&place)?;
+        let name = scene.place_name(place);
         let Some((record, announced)) = &handover.announced else {
             let text = format!("{name} asks for votes before its master announced an offset.");
             let case = "N asks for votes before its master announced an offset.";

@@ -86,7 +86,8 @@ impl Invariant for ReplicaMigration {
 
     fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         let Some((place, node)) = scene.node_of(record) else { return };
-        let (table, local_ns) = (self.tables.entry(place).or_default(), scene.local_ns(place));
+        let table = self.tables.entry(place).or_default();
+        let local_ns = scene.local_ns(place);
         match record.event {
             Event::Started { .. } => {
                 *table = TableHistory { master: master_of(node), ..TableHistory::default() }
@@ -149,7 +150,8 @@ impl TableHistory {
                 && !changed.contains(peer)
         };
         let left: Vec<NodeIx> = node.table().into_iter().filter(is_working_sibling).collect();
-        let (name, barrier) = (scene.name(old_master), node.settings().cluster_migration_barrier);
+        let name = scene.name(old_master);
+        let barrier = node.settings().cluster_migration_barrier;
         let count = left.len() + changed.len();
         if (count as i64) < i64::from(barrier) {
             return Some((

@@ -41,7 +41,8 @@ impl Invariant for ReplyType {
 }
 
 fn wrong_type(exchange: &Exchange, _: &[&Exchange]) -> Option<String> {
-    let (name, reply) = (exchange.command.name(), reply_of(exchange)?);
+    let name = exchange.command.name();
+    let reply = reply_of(exchange)?;
     let is_among = |names: &str| names.split(' ').any(|it| exchange.command.is(0, it));
     let is_null = matches!(reply, Reply::Null | Reply::NullArray);
     let has_items = |count: usize| matches!(reply, Reply::Array(items) if items.len() == count);

@@ -91,7 +91,8 @@ impl Invariant for Restartability {
             return;
         };
         if !promise.ids.contains(&node.me()) {
-            let (new, old) = (scene.world.id(node.me()).short(), scene.world.id(promise.ids[0]).short());
+            let new = scene.world.id(node.me()).short();
+            let old = scene.world.id(promise.ids[0]).short();
             let case = "N restarted with the node ID N, but had N before.";
             let renamed = violation(&format!("restarted with the node ID {new}, but had {old} before"), case);
             return findings.report(scene, renamed.with(Forgotten::Identity { is_empty: fresh }));

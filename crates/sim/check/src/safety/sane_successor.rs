@@ -124,7 +124,9 @@ impl Invariant for SaneSuccessor {
         let node = scene.world.node(place);
         match record.event {
             Event::Promoted { cause, old_master, .. } => {
-                if let Some(old_master) = old_master.filter(|_| is_unplanned(cause, place, scene)) {
+                if let Some(old_master) = old_master
+                    && is_unplanned(cause, place, scene)
+                {
                     self.judge_successor(place, old_master, scene, findings);
                 }
                 self.leads(place, scene);

@@ -115,7 +115,8 @@ impl Invariant for ServiceGate {
         if let Some((what, case)) = self.stale_states.observe(place, &record.event, scene) {
             report(place, &what, case, scene, findings);
         }
-        let (gate, local_ns) = (self.gates.entry(place).or_default(), scene.local_ns(place));
+        let gate = self.gates.entry(place).or_default();
+        let local_ns = scene.local_ns(place);
         match record.event {
             Event::Started { .. } => {
                 let hold = Hold::Boot { is_late: was_just_stalled(place, scene) };
@@ -146,7 +147,9 @@ impl Invariant for ServiceGate {
             Event::StateOk => {
                 gate.down_since_ns = None;
                 gate.booted_ns.get_or_insert(local_ns + if is_master(node) { 0 } else { BOOT_NS });
-                if let Some((hold, since_ns)) = gate.hold.take().filter(|_| is_master(node)) {
+                if let Some((hold, since_ns)) = gate.hold.take()
+                    && is_master(node)
+                {
                     hold.judge(local_ns.saturating_sub(since_ns), place, node, scene, findings);
                 }
             }

@@ -56,7 +56,8 @@ fn check(operation: &Operation, scene: Scene<'_>) -> Option<Violation> {
         (OperationKind::Increment, OperationOutcome::Counted(value)) => value.to_string(),
         _ => return None,
     };
-    let (master, key) = (operation.answered_by?, operation.key.as_bytes());
+    let master = operation.answered_by?;
+    let key = operation.key.as_bytes();
     let value = scene.world.value(master, key).filter(|value| *value == written.as_bytes())?;
     let me = scene.world.node(master)?.me();
     let (replicas, others): (Vec<Place>, Vec<Place>) =
@@ -68,7 +69,8 @@ fn check(operation: &Operation, scene: Scene<'_>) -> Option<Violation> {
     };
     let copies = replicas.iter().chain(&others).filter(may_have).take(counted).count();
     (copies < counted && !may_have_lost_data(master, operation.invoked_ns, scene)).then(|| {
-        let (name, key_name) = (scene.place_name(master), &operation.key);
+        let name = scene.place_name(master);
+        let key_name = &operation.key;
         let text = format!(
             "WAIT on {name} returned {counted} for a write to `{key_name}`, but only {copies} had it."
         );

@@ -46,10 +46,14 @@ impl Invariant for WholeTransaction {
 }
 
 fn partial_transaction(exec: &Exchange, earlier: &[&Exchange]) -> Option<String> {
-    let Some(Reply::Array(results)) = reply_of(exec).filter(|_| exec.command.is(0, "exec")) else {
+    let Some(Reply::Array(results)) = reply_of(exec) else {
         return None;
     };
-    let (mut queued, mut refusal) = (0, None);
+    if !exec.command.is(0, "exec") {
+        return None;
+    }
+    let mut queued = 0;
+    let mut refusal = None;
     for exchange in earlier.iter().rev() {
         let reply = reply_of(exchange)?;
         match (reply, error_code(reply)) {

@@ -117,7 +117,8 @@ fn deleted_foreign_keys(violation: &Violation, scene: Scene<'_>) -> Option<Mark>
 }
 
 fn crash_in_audit(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
-    let (place, FailedCheck { check, restart_ns, crashes }) = (violation.places[0], violation.detail()?);
+    let place = violation.places[0];
+    let FailedCheck { check, restart_ns, crashes } = violation.detail()?;
     let down_ns = restart_ns.filter(|_| check.stage() == AuditStage::Durability).unwrap_or(scene.now_ns);
     let needed = match check {
         AuditCheck::LinkDown => scene.places_of(master_of(scene.running(place)?)),
@@ -132,7 +133,8 @@ fn crash_in_audit(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
 /// It runs at the end of the run, with the time of the step, so it reads only the journal.
 fn crash_in_drill(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let FailedStep { dependence, crashes } = violation.detail()?;
-    let (timing, needs_shard) = (scene.facts.timing, matches!(dependence, Dependence::Shards(_)));
+    let timing = scene.facts.timing;
+    let needs_shard = matches!(dependence, Dependence::Shards(_));
     crashes.iter().rev().filter(|crash| crash.exit.at_ns <= scene.now_ns).find_map(|crash| {
         let harmed = violation
             .places

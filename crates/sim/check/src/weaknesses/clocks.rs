@@ -45,7 +45,9 @@ fn clock_jump(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
 
 /// The jumps back that hold up the timeouts of a process from a time on, with the time that they cost as the size.
 pub(super) fn lost_time(scene: Scene<'_>, place: Place, since_ns: u64) -> Option<Mark> {
-    let (mut caught_up_ns, mut counted_ns, mut lost_ns) = (0_u64, since_ns, 0_u64);
+    let mut caught_up_ns = 0_u64;
+    let mut counted_ns = since_ns;
+    let mut lost_ns = 0_u64;
     let mut felt = Vec::new();
     for (record, by_ns) in jumps(scene, place, since_ns) {
         lost_ns += caught_up_ns.min(record.at_ns).saturating_sub(counted_ns);
@@ -58,7 +60,10 @@ pub(super) fn lost_time(scene: Scene<'_>, place: Place, since_ns: u64) -> Option
         felt.extend((by_ns < 0 && caught_up_ns > since_ns).then_some((record, by_ns)));
     }
     lost_ns = lost_ns.saturating_add(caught_up_ns.saturating_sub(counted_ns));
-    let (cause, _) = felt.into_iter().min_by_key(|(_, by_ns)| *by_ns).filter(|_| lost_ns > 0)?;
+    let (cause, _) = felt.into_iter().min_by_key(|(_, by_ns)| *by_ns)?;
+    if lost_ns <= 0 {
+        return None;
+    }
     Some(Mark::of(cause).sized(lost_ns))
 }
 

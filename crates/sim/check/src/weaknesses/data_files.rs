@@ -90,7 +90,8 @@ fn slow_disk(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
 }
 
 fn lying_disk(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
-    let (place, missing) = (violation.places[0], violation.detail::<Missing>());
+    let place = violation.places[0];
+    let missing = violation.detail::<Missing>();
     let is_hit = |lie: &&DiskFault| {
         let Some(missing) = missing else { return true };
         let is_save = |it: &Record| matches!(it.event, Event::AofRewritten { .. } | Event::RdbSaved { .. });
@@ -104,7 +105,8 @@ fn lying_disk(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
 }
 
 fn failed_fsync(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
-    let (place, missing) = (violation.places[0], violation.detail::<Missing>()?);
+    let place = violation.places[0];
+    let missing = violation.detail::<Missing>()?;
     let off = power_losses(scene, place, missing.started_ns).next()?;
     let mut faults = scene.facts.disk_faults.during(place, DiskTrouble::FsyncFails, (0, off.at_ns));
     let is_unawaited = matches!(missing.problem, Problem::Overdue(deadline) if !deadline.is_awaited);
@@ -126,7 +128,8 @@ fn covers(fault: &DiskFault, missing: &Missing, scene: Scene<'_>) -> bool {
 
 /// The old incremental file gets its last fsync after the next one has begun, and the server ignores its failure.
 fn torn_behind(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
-    let (place, faults) = (violation.places[0], &scene.facts.disk_faults);
+    let place = violation.places[0];
+    let faults = &scene.facts.disk_faults;
     let (since_ns, is_gap) = match violation.detail::<Missing>() {
         Some(Missing { problem: Problem::Gap, invoked_ns, .. }) => (*invoked_ns, true),
         _ if ends_early(violation) => (last_ns(scene, place, EventKind::AofRewritten), false),
@@ -161,7 +164,8 @@ fn swallowed(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
 
 /// A load replays the later writes on top of the deleted keys.
 fn dropped_keys(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
-    let (place, missing) = (violation.places[0], violation.detail::<Missing>()?);
+    let place = violation.places[0];
+    let missing = violation.detail::<Missing>()?;
     // The first rewrite that ends after the deletion may have begun before it.
     let mut rewrites = scene
         .records_since(place, missing.started_ns)

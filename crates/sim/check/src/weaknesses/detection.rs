@@ -105,7 +105,8 @@ fn slotless_reporters(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let Unfounded::Reports { subject, missing, slotless, replicas } = violation.detail()? else {
         return None;
     };
-    let (place, reporter) = (violation.places[0], *slotless.first()?);
+    let place = violation.places[0];
+    let reporter = *slotless.first()?;
     let demoted = replicas.iter().filter_map(|it| end_as_reporter(place, *subject, *it, scene)).count();
     // The node's own report is the FAIL itself.
     let cause = report_of(place, *subject, reporter, scene).or_else(|| scene.records(place).next())?;
@@ -132,7 +133,8 @@ fn end_as_reporter(place: Place, subject: NodeIx, reporter: NodeIx, scene: Scene
 /// A master counts the masters only when the delay after its start has ended (ST-2, FD-9).
 fn size_of_the_start(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let Unfounded::Quorum { needed: 1, .. } = violation.detail()? else { return None };
-    let (place, timing) = (violation.places[0], scene.facts.timing);
+    let place = violation.places[0];
+    let timing = scene.facts.timing;
     let start = scene.last_of(place, &[EventKind::Started, EventKind::StateOk])?;
     let boot = scene.last_of(place, &[EventKind::DataLoaded, EventKind::StateHeld]);
     let began_ns = boot.map_or(0, |it| it.at_ns).max(start.at_ns);
@@ -203,8 +205,11 @@ fn missed_fail_message(violation: &Violation, scene: Scene<'_>) -> Option<Mark> 
 
 /// The event that kept the message of this FAIL from a place, or made that place lose the flag.
 fn interruption<'a>(fail: &'a Record, place: Place, subject: NodeIx, scene: Scene<'a>) -> Option<&'a Record> {
-    let (sender, sent_ns, facts) = (fail.place?, fail.at_ns, scene.facts);
-    let (from, to) = (facts.identity(sender)?, facts.identity(place)?);
+    let sender = fail.place?;
+    let sent_ns = fail.at_ns;
+    let facts = scene.facts;
+    let from = facts.identity(sender)?;
+    let to = facts.identity(place)?;
     let is_link_change = |record: &&Record| match record.event {
         Event::LinkUp { peer } | Event::LinkDown { peer, .. } => peer == to,
         Event::NodeAdded { node, .. } | Event::NodeRemoved { node, .. } => node == to,
@@ -240,7 +245,8 @@ fn interruption<'a>(fail: &'a Record, place: Place, subject: NodeIx, scene: Scen
 
 /// A node sends no other PING while it waits for a PONG, and keeps the link while the peer sends anything (CR-5, CR-6).
 fn lost_ping(place: Place, peer: Place, scene: Scene<'_>) -> Option<Mark> {
-    let (world, node) = (scene.world, scene.facts.identity(peer)?);
+    let world = scene.world;
+    let node = scene.facts.identity(peer)?;
     // A new link starts with a new PING.
     let opened_ns =
         scene.newest(place, |event| *event == Event::LinkUp { peer: node }).map_or(0, |it| it.at_ns);
@@ -261,7 +267,8 @@ fn lost_ping(place: Place, peer: Place, scene: Scene<'_>) -> Option<Mark> {
 }
 
 fn lost_addresses(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
-    let (place, cluster) = (violation.places[0], in_contact_with(violation.places[0], scene));
+    let place = violation.places[0];
+    let cluster = in_contact_with(violation.places[0], scene);
     let start = owners_keeping_down(place, scene).into_iter().find_map(|owner| {
         let known = scene.running(place)?.peer(scene.running(owner)?.me())?;
         let is_lost = !cluster.contains(&owner) && !scene.world.has_address(owner, known.address);

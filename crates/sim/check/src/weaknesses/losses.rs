@@ -89,7 +89,8 @@ fn allowed(violation: &Violation, cause: LossCause) -> Option<Mark> {
 
 fn never_synced(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let fate = &violation.detail::<LostWrite>()?.fate;
-    let (place, killed_ns) = (fate.event.as_ref()?.place?, fate.left_unsynced_ns?);
+    let place = fate.event.as_ref()?.place?;
+    let killed_ns = fate.left_unsynced_ns?;
     let mut later = scene.records_since(place, killed_ns).rev();
     let load = later.find(|it| matches!(it.event, Event::DataLoaded { .. }))?;
     let power_loss = later.find(|it| it.event == Event::PoweredOff)?;
@@ -110,7 +111,10 @@ fn swallowed_by_transaction(violation: &Violation, scene: Scene<'_>) -> Option<M
 
 fn refused_import(violation: &Violation, _: Scene<'_>) -> Option<Mark> {
     let LostWrite { fate, unreplicated_imports, .. } = violation.detail()?;
-    let end = fate.event.as_ref().filter(|_| fate.cause == LossCause::CleanMigration)?;
+    let end = fate.event.as_ref()?;
+    if fate.cause != LossCause::CleanMigration {
+        return None;
+    }
     let Event::SlotsMoved { cause: BindCause::Migration, .. } = end.event else { return None };
     let is_its_start = |it: &&Record| {
         let Event::SlotMigration { slots, .. } = &it.event else { return false };
@@ -124,7 +128,8 @@ fn refused_import(violation: &Violation, _: Scene<'_>) -> Option<Mark> {
 /// A master passes RESTORE on with the payload that it got, which has the RDB version of the key's source (DV-68).
 fn refused_key(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let LostWrite { loss, first_write, .. } = violation.detail()?;
-    let ((source, written_ns), servers) = ((*first_write)?, &scene.facts.servers);
+    let (source, written_ns) = (*first_write)?;
+    let servers = &scene.facts.servers;
     let since_ns = last_full_sync_ns(loss.owner, scene).max(written_ns);
     let promotion = scene.records_until(loss.owner, scene.now_ns).find_map(|it| match it.event {
         Event::Promoted { old_master, .. } => Some((scene.world.place_of(old_master?)?, it.at_ns)),
@@ -142,7 +147,8 @@ fn refused_key(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
 }
 
 fn stolen_slot(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
-    let (LostWrite { loss, fate, .. }, slot) = (violation.detail()?, violation.slot?);
+    let LostWrite { loss, fate, .. } = violation.detail()?;
+    let slot = violation.slot?;
     if let Some(theft) = fate.event.as_deref().filter(|event| is_theft(event, slot, scene)) {
         return Some(Mark::of(theft).for_slot(slot));
     }
@@ -271,8 +277,10 @@ mod tests {
             for at_s in 1..=5_u64 {
                 let at_ns = at_s * SECOND;
                 if at_s == import_s {
-                    let (mark, stage) = (SlotMark::Importing, SlotMigrationStage::Started);
-                    let (other, first) = (node(2), Slot::LAST.number());
+                    let mark = SlotMark::Importing;
+                    let stage = SlotMigrationStage::Started;
+                    let other = node(2);
+                    let first = Slot::LAST.number();
                     let slots = moved_slots([first]);
                     desk.event(at_ns, 0, Event::SlotMigration { mark, other, slots, count: 1, first, stage });
                 } else if at_s == written_s {
@@ -281,7 +289,9 @@ mod tests {
                 } else if at_s == sync_s {
                     desk.event(at_ns, 3, full_sync(0, 0));
                 } else if at_s == 3 {
-                    let (master, command, error) = (Some(node(0)), "".into(), "invalid RESP".into());
+                    let master = Some(node(0));
+                    let command = "".into();
+                    let error = "invalid RESP".into();
                     desk.event(at_ns, 3, Event::ReplicationError { master, command, slot: None, error });
                 }
             }
@@ -297,7 +307,9 @@ mod tests {
             [("Protocol error (invalid bulk length)", vec![None]), ("unknown command 'x'", vec![])]
         {
             let mut desk = LedgerBench::with(|it| it.version = Version::Valkey91);
-            let (master, command, error) = (Some(node(0)), "".into(), text.into());
+            let master = Some(node(0));
+            let command = "".into();
+            let error = text.into();
             desk.event(3 * SECOND, 3, Event::ReplicationError { master, command, slot: None, error });
             desk.set(5 * SECOND, 1);
             desk.holds(0, "1");

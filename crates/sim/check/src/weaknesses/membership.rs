@@ -105,7 +105,9 @@ impl<'a> Sides<'a> {
     }
 
     fn ban(self) -> Option<Mark> {
-        let ((place, _), node, scene) = (self.outsider, self.lister.1.me(), self.scene);
+        let (place, _) = self.outsider;
+        let node = self.lister.1.me();
+        let scene = self.scene;
         let is_removal = |event: &Event| matches!(*event, Event::NodeRemoved { node: it, .. } if it == node);
         let cause = scene.newest(place, is_removal)?;
         let length_ns = scene.facts.timing.ban_ns.saturating_add(lost_ns(scene, place, cause.at_ns));
@@ -132,7 +134,8 @@ impl<'a> Sides<'a> {
     fn half_handshake(self) -> Option<Mark> {
         self.scene.facts.journal.since(0).find_map(|record| {
             let Event::HandshakeCompleted { temporary, node } = record.event else { return None };
-            let (place, me) = (record.place?, self.scene.facts.identity(record.place?)?);
+            let place = record.place?;
+            let me = self.scene.facts.identity(record.place?)?;
             let (other, _) = self.near().find(|(_, near)| near.me() == node && self.is_beyond(me, *near))?;
             let cause = interruption((place, me), other, temporary, self.scene)?;
             // Later versions repair this, at the end that has completed the handshake (DV-9).
@@ -142,7 +145,8 @@ impl<'a> Sides<'a> {
 
     /// A node that dies before it has gossiped in both directions leaves only one side informed.
     fn dead_introducer(self) -> Option<Mark> {
-        let (scene, facts) = (self.scene, self.scene.facts);
+        let scene = self.scene;
+        let facts = self.scene.facts;
         let death = facts.journal.since(0).find_map(|record| {
             let Event::HandshakeCompleted { node, .. } = record.event else { return None };
             let told_ns = record.at_ns.max(facts.disturbances.retransmitted_ns()) + facts.timing.heartbeats();
@@ -154,7 +158,8 @@ impl<'a> Sides<'a> {
     }
 
     fn lost_address(self) -> Option<Mark> {
-        let ((place, outsider), scene) = (self.outsider, self.scene);
+        let (place, outsider) = self.outsider;
+        let scene = self.scene;
         let has_address = |(_, view): (Place, &dyn NodeView)| {
             view.peer(outsider.me()).is_some_and(|seen| scene.world.has_address(place, seen.address))
         };
@@ -168,8 +173,9 @@ impl<'a> Sides<'a> {
 
     /// Keepalive probes may first have to find out that the inbound link is dead (DV-9, LK-8).
     fn repeated_meet(self) -> Option<Mark> {
-        let ((place, lister), (other, outsider), timing) =
-            (self.lister, self.outsider, self.scene.facts.timing);
+        let (place, lister) = self.lister;
+        let (other, outsider) = self.outsider;
+        let timing = self.scene.facts.timing;
         let cause = self.scene.facts.journal.since(0).find(|record| match record.event {
             Event::NodeAdded { node, .. } | Event::HandshakeCompleted { node, .. } => {
                 record.place == Some(place) && node == outsider.me()
@@ -195,12 +201,17 @@ fn interruption(
     // The MEET is sent only on the first link (HS-3), unless the release has that part of the fix (DV-9).
     let is_sent_once = bug("HS-02")?.presence_in(scene.series_at(place, begun.at_ns)?) == Presence::Yes;
     let is_broken = |event: &Event| matches!(*event, Event::LinkDown { peer, why } if peer == temporary && why != LinkDown::ConnectFailed);
-    if let Some(broken) = scene.newest(place, is_broken).filter(|_| is_sent_once && is_meet(&begun)) {
+    if let Some(broken) = scene.newest(place, is_broken)
+        && is_sent_once
+        && is_meet(&begun)
+    {
         return Some(broken);
     }
     let mut meets = scene.records_until(other, begun.at_ns).filter(is_meet);
     let meet = if is_meet(&begun) { begun } else { meets.next()? };
-    let (mut is_listed, mut is_saved, mut is_synced) = (false, false, false);
+    let mut is_listed = false;
+    let mut is_saved = false;
+    let mut is_synced = false;
     scene.records_since(other, meet.at_ns).rfind(|record| {
         match record.event {
             Event::HandshakeCompleted { node, .. } => is_listed |= node == me,

@@ -90,14 +90,19 @@ fn unsaved_vote(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
 }
 
 fn false_fsync(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
-    let (voter, epoch, facts) = (violation.places[0], violation.epoch?, scene.facts);
+    let voter = violation.places[0];
+    let epoch = violation.epoch?;
+    let facts = scene.facts;
     let synced_ns = facts.journal.at(voter).find(|it| it.event == SYNCED)?.at_ns;
     let granted =
         scene.newest(voter, |it| matches!(*it, Event::VoteGranted { epoch: at, .. } if at == epoch))?;
     // A server binary shows a vote only after the save that has it.
     let period = (granted.at_ns.saturating_sub(facts.timing.round_trip_ns), synced_ns);
     let mut lies = facts.disk_faults.during(voter, DiskTrouble::Lies, period);
-    let lie = lies.next().filter(|_| period.0 <= synced_ns)?;
+    let lie = lies.next()?;
+    if period.0 > synced_ns {
+        return None;
+    }
     Some(Mark::of(&lie.start).at_fault(voter, synced_ns).touching(voter).for_epoch(epoch))
 }
 
@@ -122,7 +127,8 @@ fn damaged_file(violation: &Violation, scene: Scene<'_>) -> Option<Tear> {
 
 /// Valkey takes the cluster secret in a heartbeat of Redis 8 for an address (DV-2, DV-83).
 fn saved_secret(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
-    let (place, journal) = (violation.places[0], &scene.facts.journal);
+    let place = violation.places[0];
+    let journal = &scene.facts.journal;
     let is_start = |record: &&Record| record.event.kind() == EventKind::Started;
     // Redis 7.0 proves nothing by its start: it keeps the field as a part of the host name (DV-63).
     let start =

@@ -215,7 +215,8 @@ fn successions(master: NodeIx, scene: Scene<'_>) -> impl Iterator<Item = &Record
 
 /// Without replica migration, a node follows only the successor of its own shard (SO-9, DV-22).
 fn foreign_successor(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
-    let (place, view) = (violation.places[0], scene.running(violation.places[0])?);
+    let place = violation.places[0];
+    let view = scene.running(violation.places[0])?;
     let owner = if *violation.detail::<WrongRole>()? == WrongRole::Emptied {
         view.me()
     } else {
@@ -422,7 +423,8 @@ fn spare_again(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     else {
         return None;
     };
-    let (view, timing) = (scene.world.node(place)?, scene.facts.timing);
+    let view = scene.world.node(place)?;
+    let timing = scene.facts.timing;
     let is_rival = |sibling: NodeIx| {
         let home = scene.world.place_of(sibling);
         home.and_then(|home| scene.last_of(home, &[EventKind::Reconfigured])).is_some_and(|it| {

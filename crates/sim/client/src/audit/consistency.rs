@@ -16,7 +16,8 @@ type Ranges = BTreeMap<Option<Slot>, String>;
 
 /// Only with `names_keys` does it search for a key that differs, which reads all keys.
 pub(super) async fn check(shell: &Shell, tables: &Tables<'_>, names_keys: bool) -> Vec<Flaw> {
-    let (mut flaws, mut first) = (Vec::new(), None);
+    let mut flaws = Vec::new();
+    let mut first = None;
     for own in Vec::from_iter(tables.own_rows()) {
         let node = own.viewer;
         check_process(shell, node, &mut flaws).await;

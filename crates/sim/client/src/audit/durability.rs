@@ -32,7 +32,8 @@ impl<'a> Snapshot<'a> {
         tables: Tables<'a>,
         rewritten: Option<&'a AuditedNode>,
     ) -> Snapshot<'a> {
-        let (mut masters, mut settings) = (Vec::new(), None);
+        let mut masters = Vec::new();
+        let mut settings = None;
         for own in Vec::from_iter(tables.own_rows()) {
             masters.push(MasterData::read(shell, own).await);
         }
@@ -78,7 +79,8 @@ impl<'a> Snapshot<'a> {
     }
 
     fn compare_settings(&self, after: &Snapshot<'_>) -> Option<Flaw> {
-        let ((node, old), (_, new)) = (self.settings.as_ref()?, after.settings.as_ref()?);
+        let (node, old) = self.settings.as_ref()?;
+        let (_, new) = after.settings.as_ref()?;
         let name = first_difference(old, new)?;
         let [was, is] = [old, new].map(|settings| match settings.get(name) {
             None => "nothing".to_owned(),

@@ -73,7 +73,8 @@ impl AuditedNode {
 
     /// Covers database 0. Some releases hide the keys in the slots of other shards.
     pub(super) async fn read_values(&self, shell: &Shell) -> Values {
-        let (keys, mut values) = (self.ask(shell, "KEYS *").await, Values::new());
+        let keys = self.ask(shell, "KEYS *").await;
+        let mut values = Values::new();
         for batch in items(&keys).chunks(KEYS_PER_COMMAND) {
             let mut words: Vec<&[u8]> = vec![b"DEBUG", b"DIGEST-VALUE"];
             words.extend(

@@ -40,14 +40,16 @@ impl<'a> Row<'a> {
 
     /// Compares all but the address, the times and the epoch.
     pub(super) fn agrees_with(&self, other: &Row<'_>) -> bool {
-        let (one, other) = (&self.listed, &other.listed);
+        let one = &self.listed;
+        let other = &other.listed;
         (one.id, one.flags, one.master, &one.slots) == (other.id, other.flags, other.master, &other.slots)
             && (&one.migrating, &one.importing) == (&other.migrating, &other.importing)
     }
 
     /// The lowest slot that is open, or that only one of two lines has.
     pub(super) fn disputed_slot(&self, other: &Row<'_>) -> Option<Slot> {
-        let (own, others) = (&self.listed.slots, &other.listed.slots);
+        let own = &self.listed.slots;
+        let others = &other.listed.slots;
         own.difference(others)
             .chain(others.difference(own))
             .chain(self.open_slots())
@@ -63,7 +65,8 @@ impl<'a> Row<'a> {
 impl<'a> Tables<'a> {
     /// Also returns the signs that the cluster has not settled.
     pub(super) async fn read(shell: &Shell, nodes: &'a [AuditedNode]) -> (Tables<'a>, Vec<Flaw>) {
-        let (mut tables, mut flaws) = (Tables { rows: Vec::new() }, Vec::new());
+        let mut tables = Tables { rows: Vec::new() };
+        let mut flaws = Vec::new();
         for node in nodes {
             let reply = node.ask(shell, "CLUSTER NODES").await.to_string();
             let rows: Option<Vec<_>> = reply.lines().map(|line| Row::parse(node, line)).collect();

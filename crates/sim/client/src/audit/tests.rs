@@ -64,8 +64,10 @@ fn audit(edits: &[Edit<'_>]) -> Vec<Flaw> {
     let nodes = vec![node(1), node(2)];
     let mut program =
         Audit { nodes, rounds: 2, shutdown: Some("SHUTDOWN"), rewrites_config: true }.into_program();
-    let (mut inputs, mut hosts) = (VecDeque::from([ProgramInput::Start]), Vec::new());
-    let (mut now_ns, mut reports) = (0, Vec::new());
+    let mut inputs = VecDeque::from([ProgramInput::Start]);
+    let mut hosts = Vec::new();
+    let mut now_ns = 0;
+    let mut reports = Vec::new();
     let mut wake_ns = 0;
     while !program.is_over() {
         let input = inputs.pop_front().unwrap_or_else(|| {
@@ -83,7 +85,8 @@ fn audit(edits: &[Edit<'_>]) -> Vec<Flaw> {
                 }
                 ProgramEffect::Send { conn, command } => {
                     let line = Vec::from_iter(command.words().map(String::from_utf8_lossy)).join(" ");
-                    let (age, host) = (if reports.is_empty() { "old" } else { "new" }, &hosts[conn as usize]);
+                    let age = if reports.is_empty() { "old" } else { "new" };
+                    let host = &hosts[conn as usize];
                     let call = format!("at {now_ns} {age} {host} {line}");
                     let edits = edits.iter().filter(|(part, ..)| call.contains(part));
                     let text =
@@ -190,7 +193,8 @@ fn a_flaw_names_its_slot_and_key_but_no_password() {
 
 #[test]
 fn flaws_that_may_have_a_known_cause_hide_no_others() {
-    let (foreign_key, digest) = (("old n1 DBSIZE", "1", "2"), ("new", "+all", "+other"));
+    let foreign_key = ("old n1 DBSIZE", "1", "2");
+    let digest = ("new", "+all", "+other");
     assert_eq!(checks(&[foreign_key, digest]), [ForeignKeysLost]);
     assert_eq!(checks(&[foreign_key, digest, ("new", "+value", "+other")]), [KeysChanged]);
     assert_eq!(

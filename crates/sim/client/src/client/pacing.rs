@@ -167,7 +167,10 @@ impl Client {
         has_failed: bool,
         turn: &mut ClientContext<'_, impl ClientEffects>,
     ) {
-        let Some(due_ns) = self.pacing.due_ns.filter(|_| !self.setup.pace.open) else { return };
+        let Some(due_ns) = self.pacing.due_ns else { return };
+        if self.setup.pace.open {
+            return;
+        }
         let thought_ns = turn.now_ns + self.setup.pace.think_ns;
         if due_ns < thought_ns {
             let missed = self.setup.pace.missed(due_ns, turn.now_ns);

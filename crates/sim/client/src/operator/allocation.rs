@@ -54,7 +54,8 @@ pub(crate) fn replicas_for(
     rest: &[usize],
     replicas: usize,
 ) -> Vec<ReplicaAssignment> {
-    let (mut rest, mut steps) = (rest.to_vec(), Vec::new());
+    let mut rest = rest.to_vec();
+    let mut steps = Vec::new();
     // redis-cli rotates the list so that a replica is rarely next to its own master.
     if !rest.is_empty() {
         rest.rotate_left(1);

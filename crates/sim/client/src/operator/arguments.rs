@@ -302,7 +302,8 @@ impl<'a> ArgumentReader<'a> {
 
     /// Handles an option without a value.
     fn flag(&mut self, word: &str) -> bool {
-        let (plain, cluster) = (&mut self.plain, &mut self.cluster);
+        let plain = &mut self.plain;
+        let cluster = &mut self.cluster;
         let flag = match word {
             "-c" => &mut plain.follows,
             "-e" => &mut plain.fails_on_errors,

@@ -32,7 +32,8 @@ impl Manager {
 
     /// Prints the number of keys and slots of the masters (CL-7).
     async fn show_summary(&mut self) {
-        let (mut masters, mut keys) = (0, 0);
+        let mut masters = 0;
+        let mut keys = 0;
         for place in self.masters() {
             let Ok(reply) = self.request_or_print(place, "DBSIZE").await else { return };
             let node = &self.nodes[place];
@@ -204,7 +205,8 @@ impl Manager {
     pub(crate) async fn wait_for_join(&mut self) {
         self.terminal.shell().sleep(SECOND_NS).await;
         self.terminal.line("Waiting for the cluster to join");
-        let (mut rounds, patience) = (0, 20 + self.nodes.len() * 15 / 100);
+        let mut rounds = 0;
+        let patience = 20 + self.nodes.len() * 15 / 100;
         while !self.is_consistent().await {
             self.terminal.print(".");
             self.terminal.shell().sleep(SECOND_NS).await;

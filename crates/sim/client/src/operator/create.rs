@@ -177,7 +177,9 @@ impl Manager {
         if !self.tool.completes_meet {
             return format!("{command} {} {}", first.host, first.port);
         }
-        let (host, port, bus_port) = (self.resolved(0), first.port, first.bus_port);
+        let host = self.resolved(0);
+        let port = first.port;
+        let bus_port = first.bus_port;
         if bus_port == 0 || u32::from(bus_port) == u32::from(port) + 10_000 {
             format!("{command} {host} {port}")
         } else {

@@ -20,7 +20,9 @@ impl Manager {
     /// Assigns owners to these slots (CL-24). Returns an error if no slot got one.
     pub(crate) async fn fix_coverage(&mut self, slots: Vec<Slot>) -> Result<(), Reported> {
         self.terminal.line(">>> Fixing slots coverage...");
-        let (mut nowhere, mut single, mut several) = (Uncovered::new(), Uncovered::new(), Uncovered::new());
+        let mut nowhere = Uncovered::new();
+        let mut single = Uncovered::new();
+        let mut several = Uncovered::new();
         for slot in slots {
             let holders = self.holders(slot).await?;
             let group = match holders[..] {

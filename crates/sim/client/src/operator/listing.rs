@@ -76,10 +76,17 @@ pub(crate) fn lines(listing: &str) -> impl Iterator<Item = NodesLine<'_>> {
 fn line_in(line: &str) -> Option<NodesLine<'_>> {
     let mut words = line.split(' ');
     let mut next = || words.next().unwrap_or_default();
-    let (id, address_text, flags, master) = (next(), next(), next(), next());
-    let (_ping_sent, _pong_received, _epoch, link_state) = (next(), next(), next(), next());
+    let id = next();
+    let address_text = next();
+    let flags = next();
+    let master = next();
+    let _ping_sent = next();
+    let _pong_received = next();
+    let _epoch = next();
+    let link_state = next();
     let slots = words.filter(|word| !word.is_empty()).collect();
-    let (address, flags) = (Endpoint::read(address_text)?, flags.split(',').collect());
+    let address = Endpoint::read(address_text)?;
+    let flags = flags.split(',').collect();
     Some(NodesLine { id, address, address_text, flags, master, link_state, slots })
 }
 

@@ -245,7 +245,8 @@ impl Manager {
 
     /// Adds a node that another node lists, if it can be reached.
     async fn load_listed_node(&mut self, friend: ClusterNode, unreachable: bool) {
-        let (has_address, is_replica) = (!friend.host.is_empty() && friend.port != 0, friend.is_replica);
+        let has_address = !friend.host.is_empty() && friend.port != 0;
+        let is_replica = friend.is_replica;
         self.nodes.push(friend);
         self.connections.push(None);
         let place = self.nodes.len() - 1;

@@ -201,7 +201,8 @@ impl Manager {
         }
         self.load(entry).await?;
         self.terminal.line(">>> Reconfiguring node timeout in every cluster node...");
-        let (mut done, mut failed) = (0, 0);
+        let mut done = 0;
+        let mut failed = 0;
         for place in self.places() {
             let address = self.address(place);
             match self.set_timeout_of(place, timeout).await {

@@ -66,9 +66,11 @@ pub fn redis_cli(arguments: &[String]) -> Program {
 
 /// redis-cli at a terminal, where these lines are typed when it prompts for input. They are echoed.
 pub fn redis_cli_at_terminal(arguments: &[String], typed: &[String]) -> Program {
-    let (arguments, typed) = (arguments.to_vec(), typed.to_vec());
+    let arguments = arguments.to_vec();
+    let typed = typed.to_vec();
     Program::new(move |shell| {
-        let (arguments, terminal) = (arguments.clone(), CliTerminal::new(shell, &typed));
+        let arguments = arguments.clone();
+        let terminal = CliTerminal::new(shell, &typed);
         Box::pin(async move { run(&arguments, &CliEnvironment::default(), terminal).await })
     })
 }

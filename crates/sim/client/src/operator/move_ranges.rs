@@ -53,8 +53,8 @@ impl Manager {
     ) -> Result<(), String> {
         for (source, slots) in by_source(moves) {
             if !manner.quiet {
-                let (ranges, [from, to]) =
-                    (ranges(&slots), [source, target].map(|place| self.address(place)));
+                let ranges = ranges(&slots);
+                let [from, to] = [source, target].map(|place| self.address(place));
                 self.terminal.print(&format!(
                     "Moving slot range {ranges} from {from} to {to} via atomic slot migration"
                 ));

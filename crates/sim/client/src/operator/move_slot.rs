@@ -38,7 +38,8 @@ impl Manager {
         manner: MoveOptions,
     ) -> Result<(), MoveFailed> {
         if !manner.quiet {
-            let (from, to) = (self.address(source), self.address(target));
+            let from = self.address(source);
+            let to = self.address(target);
             let before_dots = self.tool.before_dots;
             self.terminal.print(&format!("Moving slot {slot} from {from} to {to}{before_dots}"));
         }
@@ -180,7 +181,10 @@ impl Manager {
             let Reply::Array(range) = range else { return None };
             let [first, last, Reply::Array(master), ..] = &range[..] else { return None };
             let holds = (integer(first)..=integer(last)).contains(&i64::from(slot.number()));
-            let id = master.get(2).filter(|_| holds)?;
+            let id = master.get(2)?;
+            if !holds {
+                return None;
+            }
             self.node_named(&super::manager::text_of(id))
         };
         Ok(ranges.iter().find_map(owner))
@@ -264,7 +268,8 @@ impl Manager {
 
     /// Ends a batch at the bulk key that fills it, and waits for the further batches that this key stands for.
     async fn limit_bulk_of_batch(&mut self, source: usize, target: usize, keys: &mut Vec<Vec<u8>>) {
-        let (pipeline, mut counted) = (u64::try_from(self.options.pipeline).unwrap_or(1).max(1), 0);
+        let pipeline = u64::try_from(self.options.pipeline).unwrap_or(1).max(1);
+        let mut counted = 0;
         keys.retain(|key| {
             let has_room = counted < pipeline;
             if has_room {
@@ -333,8 +338,10 @@ impl Manager {
         keys: &[Vec<u8>],
         replaces: bool,
     ) -> Result<Reply, RequestError> {
-        let (host, port) = (self.resolved(target), self.nodes[target].port.to_string());
-        let (database, timeout) = (database.to_string(), self.options.timeout.to_string());
+        let host = self.resolved(target);
+        let port = self.nodes[target].port.to_string();
+        let database = database.to_string();
+        let timeout = self.options.timeout.to_string();
         let mut words = vec![
             &b"MIGRATE"[..],
             host.as_bytes(),

@@ -253,7 +253,9 @@ impl PlainClient {
             answer => answer?,
         };
         if let Reply::Error(text) = &reply {
-            if let Some((slot, target, asking)) = redirection(text).filter(|_| self.options.follows) {
+            if let Some((slot, target, asking)) = redirection(text)
+                && self.options.follows
+            {
                 (self.options.host, self.options.port) = (target.host, target.port);
                 if self.is_session {
                     let address = self.address();
@@ -310,6 +312,7 @@ fn redirection(error: &str) -> Option<(&str, Endpoint, bool)> {
         "ASK" => true,
         _ => return None,
     };
-    let (slot, address) = (words.next()?, words.next()?);
+    let slot = words.next()?;
+    let address = words.next()?;
     Some((slot, Endpoint::read(address)?, asking))
 }

@@ -21,13 +21,15 @@ pub(crate) fn ranges(slots: &SlotSet) -> String {
 
 /// Formats a node with its slots and replicas, indented by this many spaces, without a final newline (CL-6).
 pub(crate) fn node(node: &ClusterNode, indent: usize) -> String {
-    let (margin, role) = (" ".repeat(indent), if node.is_replica { "S" } else { "M" });
+    let margin = " ".repeat(indent);
+    let role = if node.is_replica { "S" } else { "M" };
     let mut text = if node.is_dirty && node.replicates.is_some() {
         format!("{margin}S: {} {}", node.id, node.address())
     } else {
         let flags = node.flags.iter().map(String::as_str).filter(|flag| *flag != "myself");
         let flags = flags.collect::<Vec<_>>().join(",");
-        let (slots, count) = (slot_list(node.slots()), node.slots().len());
+        let slots = slot_list(node.slots());
+        let count = node.slots().len();
         let address = node.address();
         format!("{margin}{role}: {} {address}\n{margin}   slots:{slots} ({count} slots) {flags}", node.id)
     };
@@ -42,7 +44,8 @@ pub(crate) fn node(node: &ClusterNode, indent: usize) -> String {
 /// Formats the number of keys and slots of a master (CL-7).
 pub(crate) fn summary(node: &ClusterNode, keys: i64, replicas: usize, words: &Words) -> String {
     let id = node.id.get(..8).unwrap_or(&node.id);
-    let (address, slots) = (node.address(), node.slots().len());
+    let address = node.address();
+    let slots = node.slots().len();
     format!("{address} ({id}...) -> {keys} keys | {slots} slots | {replicas} {}.\n", words.replicas)
 }
 

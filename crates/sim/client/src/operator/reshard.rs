@@ -134,7 +134,8 @@ impl Manager {
         self.terminal.line("  Resharding plan:");
         if self.tool.moves_ranges {
             for (source, slots) in slot_moves::by_source(moves) {
-                let (ranges, id) = (render::ranges(&slots), &self.nodes[source].id);
+                let ranges = render::ranges(&slots);
+                let id = &self.nodes[source].id;
                 self.terminal.line(&format!("    Moving slot range {ranges} from {id}"));
             }
             return;
@@ -164,7 +165,8 @@ impl Manager {
             self.terminal.line(&format!("{what} {percent}% threshold."));
             return Ok(());
         }
-        let (count, weight) = (involved.len(), total.hundredths());
+        let count = involved.len();
+        let weight = total.hundredths();
         self.terminal.line(&format!(">>> Rebalancing across {count} nodes. Total weight = {weight}"));
         if self.options.is_verbose {
             self.show_balances(&involved);

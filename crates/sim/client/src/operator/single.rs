@@ -90,7 +90,8 @@ mod tests {
             let words: Vec<&str> = line.split(' ').collect();
             let number = |at: usize| words[at].parse::<i64>().expect("a number");
             let fraction = |at| Single::ratio(number(at).unsigned_abs(), number(at + 1).unsigned_abs());
-            let (one, other) = (fraction(0), fraction(2));
+            let one = fraction(0);
+            let other = fraction(2);
             let results =
                 [one, one.plus(other), one.plus(Single(-other.0)), one.times(other), one.over(other)];
             assert_eq!(results, [4, 5, 6, 7, 8].map(|at| stored(words[at])), "{line}");

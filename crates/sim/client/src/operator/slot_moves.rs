@@ -68,7 +68,8 @@ pub(crate) fn weigh(
 ) -> bool {
     let mut is_over = false;
     for &place in involved {
-        let (slots, expected) = (nodes[place].slots().len(), expected(&nodes[place], total_weight));
+        let slots = nodes[place].slots().len();
+        let expected = expected(&nodes[place], total_weight);
         nodes[place].balance = i32::from(slots).wrapping_sub(expected);
         let distance = i64::from(slots).abs_diff(expected.into());
         let is_far =
@@ -89,7 +90,9 @@ pub(crate) struct Transfer {
 /// Matches nodes with too few slots and nodes with too many (CL-36).
 pub(crate) fn transfers(nodes: &[ClusterNode], involved: &[usize]) -> Vec<Transfer> {
     let mut sorted = balances(nodes, involved);
-    let (mut transfers, mut low, mut high) = (Vec::new(), 0, sorted.len().saturating_sub(1));
+    let mut transfers = Vec::new();
+    let mut low = 0;
+    let mut high = sorted.len().saturating_sub(1);
     while low < high {
         // `i32::MIN` has no absolute value: it stays negative, and redis-cli uses it as a number of slots.
         let count = sorted[low].1.wrapping_abs().min(sorted[high].1.wrapping_abs());

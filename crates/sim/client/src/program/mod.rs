@@ -492,7 +492,8 @@ impl Program {
                 Err(PendingAnswer::Sleep { until_ns })
             }
             ProgramRequest::Connect { host, port } => {
-                let (conn, until_ns) = (self.next_conn, turn.now_ns + CONNECT_LIMIT_NS);
+                let conn = self.next_conn;
+                let until_ns = turn.now_ns + CONNECT_LIMIT_NS;
                 self.next_conn += 1;
                 turn.effects.push(ProgramEffect::Connect { conn, host, port });
                 turn.effects.push(ProgramEffect::Wake { at_ns: until_ns });

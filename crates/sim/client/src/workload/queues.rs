@@ -70,8 +70,8 @@ impl Workload {
                 self.groups.remove(&plan.number);
             }
             (_, OperationOutcome::Delivered(Some(entry))) => {
-                let (kind, words) =
-                    (OperationKind::AcknowledgeEntry(entry.clone()), [CONSUMER_GROUP, &entry.id]);
+                let kind = OperationKind::AcknowledgeEntry(entry.clone());
+                let words = [CONSUMER_GROUP, &entry.id];
                 let plan = self.single(plan.number, kind, &["XACK"], &words);
                 return Some(plan.followed_by(self.wait.as_ref()));
             }
@@ -82,7 +82,8 @@ impl Workload {
 
     /// Tries to take a lock.
     pub(super) fn lock(&mut self, number: u32) -> PlannedOperation {
-        let (token, for_ms) = (self.next_element(), self.load.for_ms);
+        let token = self.next_element();
+        let for_ms = self.load.for_ms;
         let (unit, life) = lifetime(for_ms);
         let words = [&*token.to_string(), "NX", unit, &life];
         let plan = self.single(number, OperationKind::Lock { token, for_ms }, &["SET"], &words);

@@ -147,7 +147,8 @@ impl CachedFile {
     pub(super) fn finish_sync(&mut self, sync: Sync) {
         let grew = sync.length_since.is_some();
         if self.cached.document().is_some() {
-            let (length, pages) = (self.cached.len(), self.cached.len().div_ceil(PAGE));
+            let length = self.cached.len();
+            let pages = self.cached.len().div_ceil(PAGE);
             let has_length = length == if grew { sync.length } else { self.durable.len() };
             if has_length && sync.pages.range(..pages as u32).count() == pages {
                 return self.durable.clone_from(&self.cached);
@@ -241,7 +242,8 @@ impl CachedFile {
     /// The length after a power loss. A file that grew keeps a tail of whole sectors (or all of it). A file that was
     /// truncated has its new length, or is as before (`None`) with everything written behind the cut.
     fn surviving_length(&self, bits: u64) -> Option<usize> {
-        let (old, new) = (self.durable.len(), self.cached.len());
+        let old = self.durable.len();
+        let new = self.cached.len();
         if self.shortest() < old && bits.is_multiple_of(2) {
             return None;
         }
@@ -253,7 +255,8 @@ impl CachedFile {
 
     /// Flips a bit in the cache and on the disk; returns the offset of the byte.
     pub(super) fn flip(&mut self, bit: u64) -> usize {
-        let (byte, mask) = ((bit / 8) as usize, 1 << (bit % 8));
+        let byte = (bit / 8) as usize;
+        let mask = 1 << (bit % 8);
         self.cached.edit()[byte] ^= mask;
         if let Some(durable) = self.durable.edit().get_mut(byte) {
             *durable ^= mask;

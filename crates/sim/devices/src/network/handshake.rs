@@ -70,7 +70,8 @@ impl<P: Clone> Network<P> {
         schedule: &mut Schedule<E>,
     ) -> Option<Delivery<P>> {
         let connection = self.connections.get(conn)?;
-        let (host, label) = (connection.host(End::Opener), connection.label(End::Opener));
+        let host = connection.host(End::Opener);
+        let label = connection.label(End::Opener);
         let (source, target) = self.hosts_of(conn, End::Acceptor);
         if self.stalls(source, target) {
             self.await_syn_timer(conn, attempt, schedule);
@@ -107,7 +108,8 @@ impl<P: Clone> Network<P> {
         schedule: &mut Schedule<E>,
     ) -> Option<Delivery<P>> {
         let connection = self.connections.get(conn)?;
-        let (host, label) = (connection.host(End::Opener), connection.label(End::Opener));
+        let host = connection.host(End::Opener);
+        let label = connection.label(End::Opener);
         if attempt < tcp::SYN_RETRIES {
             self.send_syn(conn, attempt + 1, schedule);
             return None;

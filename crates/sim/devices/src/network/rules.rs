@@ -246,7 +246,8 @@ impl Rules {
         both: bool,
         how: Degradation,
     ) -> RuleId {
-        let (one, other) = (one.into(), other.into());
+        let one = one.into();
+        let other = other.into();
         let area = if both { Area::Between { one, other } } else { Area::OneWay { from: one, to: other } };
         self.add(area, Some(how))
     }
@@ -316,7 +317,10 @@ impl Rules {
     pub(super) fn loses_all(&self, from: HostIx, to: HostIx) -> bool {
         let loss_of = |id: &u32| {
             let rule = &self.all[*id as usize];
-            let how = rule.degradation.as_ref().filter(|_| rule.covers(from, to))?;
+            let how = rule.degradation.as_ref()?;
+            if !rule.covers(from, to) {
+                return None;
+            }
             how.loss_per_million.filter(|_| how.only.is_empty() && how.count.is_none() && how.aim.is_none())
         };
         self.degrades(from, to) && self.in_force.iter().rev().find_map(loss_of) >= Some(1_000_000)
@@ -456,12 +460,19 @@ impl Rules {
     ) {
         for id in &self.in_force {
             let rule = &self.all[*id as usize];
-            let Some(how) = rule.degradation.as_ref().filter(|_| rule.covers(from, to)) else { continue };
+            let Some(how) = rule.degradation.as_ref() else { continue };
+            if !rule.covers(from, to) {
+                continue;
+            }
             let slows = rule.slows(class);
-            if let Some(latency) = how.latency.as_ref().filter(|_| slows) {
+            if let Some(latency) = how.latency.as_ref()
+                && slows
+            {
                 now.latency = (latency, Some(*id));
             }
-            if let Some(loss) = how.loss_per_million.filter(|_| slows) {
+            if let Some(loss) = how.loss_per_million
+                && slows
+            {
                 now.loss = (loss, Some(*id));
             }
             if how.bandwidth.is_some() {

@@ -48,7 +48,8 @@ pub(super) fn loss_delay(
 ) -> (Span, u64) {
     let position = oracle.draw(lane, now.0);
     let segments = u64::from(bytes.div_ceil(SEGMENT).max(1));
-    let (mut worst, mut total) = (0, 0);
+    let mut worst = 0;
+    let mut total = 0;
     for segment in 0..segments {
         let lost = losses(oracle, position, segment, per_million);
         worst = worst.max(lost);

@@ -48,7 +48,8 @@ impl<P: Clone> Network<P> {
     #[inline(always)]
     pub fn open_way(&self, conn: ConnId, to: End) -> Option<(HostIx, Label)> {
         let connection = self.connections.get(conn)?;
-        let (source, target) = (connection.host(to.other()), connection.host(to));
+        let source = connection.host(to.other());
+        let target = connection.host(to);
         let is_open = connection.is_open(to)
             && !connection.backlogged(to.other())
             && self.capture.is_none()
@@ -104,7 +105,9 @@ impl<P: Clone> Network<P> {
         let lane = lane(source, target, from);
         let path = self.rules.now(source, target, class);
         let mut at = now + path.latency.0.sample(self.latency.draw(lane, now.0));
-        let (latency_rule, bandwidth, loss) = (path.latency.1, path.bandwidth, path.loss);
+        let latency_rule = path.latency.1;
+        let bandwidth = path.bandwidth;
+        let loss = path.loss;
         let mut lost = 0;
         if loss.0 > 0 {
             let (delay, count) = tcp::loss_delay(&self.loss, lane, now, bytes, loss.0);
@@ -143,8 +146,12 @@ impl<P: Clone> Network<P> {
         schedule: &mut Schedule<E>,
     ) -> Option<Delivery<P>> {
         let connection = self.connections.get(conn)?;
-        let (to, source, target) = (from.other(), connection.host(from), connection.host(from.other()));
-        let (phase, port, label) = (connection.phase(to), connection.port, connection.label(to));
+        let to = from.other();
+        let source = connection.host(from);
+        let target = connection.host(from.other());
+        let phase = connection.phase(to);
+        let port = connection.port;
+        let label = connection.label(to);
         let cut = self.rules.blocks(source, target);
         if cut {
             self.rules.charge(source, target, |ledger| &mut ledger.stalled);
@@ -250,7 +257,8 @@ impl<P: Clone> Network<P> {
         schedule: &mut Schedule<E>,
     ) -> Option<Delivery<P>> {
         let connection = self.connections.get(conn).filter(|it| it.backlogged(from))?;
-        let (source, target) = (connection.host(from), connection.host(from.other()));
+        let source = connection.host(from);
+        let target = connection.host(from.other());
         let orphaned = connection.phase(from) != Phase::Open;
         let open = self.is_up(target) && !self.rules.blocks(source, target);
         let last_arrival = connection.last_arrival(from);
@@ -294,7 +302,8 @@ impl<P: Clone> Network<P> {
         schedule: &mut Schedule<E>,
     ) -> Option<Delivery<P>> {
         let connection = self.connections.get(conn)?;
-        let (host, label) = (connection.host(from), connection.label(from));
+        let host = connection.host(from);
+        let label = connection.label(from);
         let was_open = connection.phase(from) == Phase::Open;
         self.forget(conn, from, schedule);
         was_open.then_some(Delivery { host, conn, end: from, label, what: What::Closed(Ended::TimedOut) })
@@ -319,8 +328,10 @@ impl<P: Clone> Network<P> {
         schedule: &mut Schedule<E>,
     ) -> Option<Delivery<P>> {
         let connection = self.connections.get(conn)?;
-        let (source, host) = (connection.host(to.other()), connection.host(to));
-        let (phase, label) = (connection.phase(to), connection.label(to));
+        let source = connection.host(to.other());
+        let host = connection.host(to);
+        let phase = connection.phase(to);
+        let label = connection.label(to);
         if self.stalls(source, host) {
             return None;
         }
@@ -341,7 +352,8 @@ impl<P: Clone> Network<P> {
     fn keepalive_expires(&mut self, conn: ConnId) -> Option<Delivery<P>> {
         let connection = self.connections.get(conn)?;
         let end = End::Acceptor;
-        let (host, label) = (connection.host(end), connection.label(end));
+        let host = connection.host(end);
+        let label = connection.label(end);
         if connection.phase(end) != Phase::Open || !connection.phase(End::Opener).is_over() {
             return None;
         }
@@ -366,9 +378,11 @@ impl<P: Clone> Network<P> {
             self.rules.charge(source, target, |ledger| &mut ledger.cut);
             return false;
         }
-        let (now, lane) = (schedule.now(), lane(source, target, from));
+        let now = schedule.now();
+        let lane = lane(source, target, from);
         let path = self.rules.now(source, target, MessageClass::NONE);
-        let (latency, latency_rule) = (path.latency.0.sample(self.latency.draw(lane, now.0)), path.latency.1);
+        let latency = path.latency.0.sample(self.latency.draw(lane, now.0));
+        let latency_rule = path.latency.1;
         let (loss, loss_rule) = path.loss;
         let lost = loss > 0 && tcp::losses(&self.loss, self.loss.draw(lane, now.0), 0, loss) > 0;
         self.rules.enter(latency_rule, None, loss_rule, u64::from(lost));

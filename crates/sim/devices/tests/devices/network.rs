@@ -342,7 +342,8 @@ fn an_aimed_reset_follows_the_skipped_bytes_in_order_and_spares_other_connection
     lab.say(conn, End::Opener, 4);
     lab.say(other, End::Opener, 5);
     lab.wait(ms(10));
-    let (message, reset) = (|number| (1, 1, What::Message(number)), What::Closed(Ended::Reset));
+    let message = |number| (1, 1, What::Message(number));
+    let reset = What::Closed(Ended::Reset);
     assert_eq!(lab.log(), [message(1), message(2), (1, 1, reset.clone()), message(5), (2, 0, reset)]);
     assert_eq!(lab.act(|network, _| network.effect(rule)).reset, 1);
 }
@@ -351,7 +352,8 @@ fn an_aimed_reset_follows_the_skipped_bytes_in_order_and_spares_other_connection
 fn a_burst_ends_like_single_requests_whatever_happens_on_its_way() {
     for change_us in [500, 1_500] {
         let [single, burst] = [false, true].map(|is_burst| {
-            let (mut lab, targets) = (lab(7), (1..7).map(|host| (HostIx(host), PORT + 1)));
+            let mut lab = lab(7);
+            let targets = (1..7).map(|host| (HostIx(host), PORT + 1));
             let conns: Vec<_> = lab.act(|network, schedule| match is_burst {
                 true => network.connect_in_burst(HostIx(0), targets, schedule),
                 false => targets.map(|(to, port)| network.connect(HostIx(0), to, port, schedule)).collect(),

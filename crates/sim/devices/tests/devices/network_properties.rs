@@ -82,7 +82,8 @@ impl RandomNetwork {
                 self.conns.push(self.lab.act(connect));
             }
             NetworkAction::Send(conn, opener) => {
-                let (conn, from) = (self.conns[conn % self.conns.len()], end(opener));
+                let conn = self.conns[conn % self.conns.len()];
+                let from = end(opener);
                 let direction = self.directions.entry((conn, from)).or_default();
                 if self.lab.say(conn, from, direction.sent) != Sent::NotOpen {
                     direction.sent += 1;

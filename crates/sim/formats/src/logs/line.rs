@@ -122,7 +122,8 @@ fn from_json(line: &str) -> Option<String> {
         return Some(format!("{prefix}{}", unwrapped(message)));
     };
     let time = time.as_str().map_or_else(|| time.to_string(), str::to_owned);
-    let (pid, level) = (object.get("pid")?, first(&["/level"]).unwrap_or("notice"));
+    let pid = object.get("pid")?;
+    let level = first(&["/level"]).unwrap_or("notice");
     Some(format!("{prefix}pid={pid} role={role} timestamp=\"{time}\" level={level} message=\"{message}\""))
 }
 
@@ -167,7 +168,8 @@ fn key_value_line(line: &str) -> Option<LogLine<'_>> {
     };
     let (at_ms, _) = leading_time(value("timestamp=")?)?;
     let (_, text) = line.split_once("message=")?;
-    let (pid, is_warning) = (value("pid=")?.parse().ok()?, value("level=") == Some("warning"));
+    let pid = value("pid=")?.parse().ok()?;
+    let is_warning = value("level=") == Some("warning");
     Some(LogLine { prefix, pid, role, at_ms, is_warning, text: text.trim().trim_matches('"') })
 }
 

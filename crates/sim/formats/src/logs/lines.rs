@@ -154,7 +154,8 @@ mod tests {
 
     fn lines(bytes: &[u8]) -> Vec<String> {
         let mut lines = Lines::new(bytes).expect("it is text");
-        let (mut all, mut line) = (Vec::new(), String::new());
+        let mut all = Vec::new();
+        let mut line = String::new();
         while lines.next_into(&mut line).expect("it can be read") {
             all.push(line.clone());
         }

@@ -326,7 +326,8 @@ mod tests {
     #[test]
     fn a_long_log_is_reduced_and_its_end_stays_exact() {
         let mut log = Log::default();
-        let (role, text) = (LoggedRole::Master, "DB saved on disk");
+        let role = LoggedRole::Master;
+        let text = "DB saved on disk";
         let count = 3 * MOST_STRETCHES as i64;
         for number in 0..count {
             log.add(

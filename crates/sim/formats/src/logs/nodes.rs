@@ -47,7 +47,8 @@ pub(crate) fn logs(file: &str, mut segments: Vec<Segment>) -> Vec<Log> {
         }
     }
     let mut nodes: Vec<Node> = Vec::new();
-    let (mut speakers, mut ids) = (BTreeSet::new(), BTreeSet::new());
+    let mut speakers = BTreeSet::new();
+    let mut ids = BTreeSet::new();
     for next in segments.into_iter().map(Node::of) {
         // Only a known speaker or a known ID can belong to an earlier node.
         let is_new = speakers.insert(next.segment.speaker.clone()) && next.ids.is_disjoint(&ids);
@@ -131,7 +132,8 @@ impl Node {
             let start = TimedStatement::new(next.segment.span_ms.0, LogStatement::Starting);
             next.segment.log.moments.insert(0, start);
         }
-        let (own, other) = (self.segment.span_ms, next.segment.span_ms);
+        let own = self.segment.span_ms;
+        let other = next.segment.span_ms;
         self.segment.span_ms = (own.0.min(other.0), own.1.max(other.1));
         (self.segment.pid, self.segment.section) = (next.segment.pid, next.segment.section);
         self.segment.log.append(next.segment.log);
@@ -151,7 +153,8 @@ impl Node {
 
     /// Whether a segment only repeats lines of this node, as a reply in a thread does.
     fn is_quoted_by(&self, next: &Node) -> bool {
-        let (own, quoted) = (&self.segment.log.moments, &next.segment.log.moments);
+        let own = &self.segment.log.moments;
+        let quoted = &next.segment.log.moments;
         let is_own = |quoted: &TimedStatement| {
             own.iter().any(|own| (own.at_ms, &own.said) == (quoted.at_ms, &quoted.said))
         };
@@ -168,7 +171,8 @@ impl Node {
 
     /// Whether a segment has the same prefix, or stands under the same heading or one with the same name.
     fn is_in_place_of(&self, next: &Node) -> bool {
-        let (own, next) = (&self.segment, &next.segment);
+        let own = &self.segment;
+        let next = &next.segment;
         !own.speaker.is_empty()
             || own.section == next.section
             || !own.label.is_empty() && own.label == next.label
@@ -190,7 +194,8 @@ impl Node {
     fn may_be(&self, other: &Node) -> bool {
         let (first, second) =
             if self.segment.span_ms < other.segment.span_ms { (self, other) } else { (other, self) };
-        let (one, next) = (&first.segment, &second.segment);
+        let one = &first.segment;
+        let next = &second.segment;
         let are_named = !one.label.is_empty() && !next.label.is_empty() && one.label != next.label;
         let role = |segment: &Segment| segment.log.roles.first().map(|(_, role)| *role);
         let is_same_process = one.pid == next.pid && role(one) == role(next) && !next.has_start;
@@ -233,7 +238,8 @@ fn names(file: &str, nodes: &[Node]) -> Vec<String> {
         return vec![file.to_owned()];
     }
     let mut taken = UniqueNames::default();
-    let (mut ports, mut speakers) = (BTreeMap::<_, usize>::new(), BTreeMap::<_, usize>::new());
+    let mut ports = BTreeMap::<_, usize>::new();
+    let mut speakers = BTreeMap::<_, usize>::new();
     for node in nodes {
         *ports.entry(node.port).or_default() += 1;
         *speakers.entry(&node.segment.speaker).or_default() += 1;

@@ -130,10 +130,15 @@ impl Segments {
         let last = self.last.map(|last| &mut self.all[last]);
         if line.contains("BUG REPORT START") {
             self.is_report_pending = true;
-        } else if let Some(last) = last.filter(|_| kind != OtherLine::Fence) {
+        } else if let Some(last) = last
+            && kind != OtherLine::Fence
+        {
             // With the logo, the port is in no other line.
             let port = line.split_once(" Port: ").and_then(|(_, port)| u16::try_from(number(port)?).ok());
-            if let Some(port) = port.filter(|_| last.has_start && !last.is_running) {
+            if let Some(port) = port
+                && last.has_start
+                && !last.is_running
+            {
                 last.log.note(last.span_ms.1, LogStatement::Port(port));
             }
             if last.is_crashing {
@@ -265,8 +270,8 @@ impl Segments {
         let speaker = self.prefix.1.as_deref().unwrap_or("");
         let open = self.open.get(speaker);
         let own = open.and_then(|open| open.get(&line.pid)).copied();
-        if let Some(last_ms) =
-            own.map(|own| self.all[own].span_ms.1).filter(|_| line.role == LoggedRole::SignalHandler)
+        if let Some(last_ms) = own.map(|own| self.all[own].span_ms.1)
+            && line.role == LoggedRole::SignalHandler
         {
             let zones = (line.at_ms + DISORDER_MS - last_ms).div_euclid(ZONE_MS);
             line.at_ms = (line.at_ms - zones * ZONE_MS).max(last_ms);
@@ -294,7 +299,9 @@ impl Segments {
         let forked = open.and_then(|open| open.values().copied().filter(is_parent).filter(continues).min());
         let adopted = forked.or_else(|| self.last.filter(is_first_line).filter(continues));
         let index = adopted.unwrap_or_else(|| {
-            let (speaker, label, section) = (speaker.to_owned(), self.label.clone(), self.section);
+            let speaker = speaker.to_owned();
+            let label = self.label.clone();
+            let section = self.section;
             let span_ms = (line.at_ms, line.at_ms);
             self.all.push(Segment { speaker, label, section, span_ms, ..Segment::default() });
             self.all.len() - 1
@@ -359,7 +366,9 @@ impl Segment {
             let said =
                 said.filter(|said| !matches!(said, LogStatement::Starting | LogStatement::StillStarting));
             self.log.add(line, said);
-        } else if let Some(said) = said.filter(|_| line.at_ms < window.from_ms) {
+        } else if let Some(said) = said
+            && line.at_ms < window.from_ms
+        {
             self.remember(said, line.at_ms);
         }
         self.log.moments.len().saturating_sub(before)

@@ -115,7 +115,10 @@ pub(crate) fn command_target(words: &[&str]) -> Option<String> {
             .find(|word| word.contains(".log") || word.contains(".txt"))
             .map(|file| name(file));
     }
-    let position = words.iter().position(|word| *word == "logs").filter(|_| words.iter().any(is_tool))?;
+    let position = words.iter().position(|word| *word == "logs")?;
+    if !words.iter().any(is_tool) {
+        return None;
+    }
     let takes_value =
         |word: &str| ["-n", "-c", "--namespace", "--container", "--tail", "--since"].contains(&word);
     let mut pairs = words[position..].windows(2);

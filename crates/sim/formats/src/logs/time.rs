@@ -97,7 +97,9 @@ pub(crate) fn syslog_time(text: &str) -> Option<(i64, &str)> {
 /// A time as wrappers write it, `2026-12-22 21:39:24.442` or `I1222 21:39:24.442` (klog), and what follows it.
 pub(crate) fn wrapper_time(text: &str) -> Option<(i64, &str)> {
     let mut words = text.trim_start().splitn(3, ' ');
-    let (date, clock, rest) = (words.next()?, words.next()?, words.next()?);
+    let date = words.next()?;
+    let clock = words.next()?;
+    let rest = words.next()?;
     let day = match date.strip_prefix(['I', 'W', 'E']) {
         Some(digits) => days(NO_YEAR, digits.get(..2)?.parse().ok()?, digits.get(2..)?.parse().ok()?)?,
         None => {
@@ -139,7 +141,8 @@ fn of_day_ms(clock: &str) -> Option<i64> {
     let seconds = parts.next()?;
     let (second, fraction) = seconds.split_once(['.', ',']).unwrap_or((seconds, ""));
     let digits: String = fraction.chars().chain("000".chars()).take(3).collect();
-    let (second, ms) = (second.parse::<i64>().ok()?, digits.parse::<i64>().ok()?);
+    let second = second.parse::<i64>().ok()?;
+    let ms = digits.parse::<i64>().ok()?;
     let is_time = (0..24).contains(&hour) && (0..60).contains(&minute) && (0..=60).contains(&second);
     is_time.then(|| ((hour * 60 + minute) * 60 + second) * 1000 + ms)
 }

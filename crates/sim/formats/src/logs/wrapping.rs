@@ -68,7 +68,8 @@ impl<R: BufRead> WholeLines<R> {
 
     /// Reads up to a code fence, or until the block is full and a log line begins.
     fn read_block(&mut self) -> io::Result<Vec<Numbered>> {
-        let (mut block, mut bytes) = (Vec::from_iter(self.ahead.take()), 0);
+        let mut block = Vec::from_iter(self.ahead.take());
+        let mut bytes = 0;
         let mut line = String::new();
         while bytes < BLOCK_BYTES && self.lines.next_into(&mut line)? {
             (self.count, bytes) = (self.count + 1, bytes + line.len());
@@ -140,7 +141,9 @@ fn wrap_of(lines: &[&str], column: usize) -> Option<Wrap> {
     }
     let [hard, soft] = [true, false].map(|is_hard| Wrap { column, is_hard });
     // Equal lines count once: a program that fails in a loop has the same output after the same log line each time.
-    let (mut at_column, mut at_blank, mut lead) = (BTreeSet::new(), BTreeSet::new(), 0_i32);
+    let mut at_column = BTreeSet::new();
+    let mut at_blank = BTreeSet::new();
+    let mut lead = 0_i32;
     let mut is_proven = false;
     for index in (0..lines.len()).filter(|index| has_time(lines[*index])) {
         let pieces = pieces(&lines[index..]);
@@ -149,8 +152,8 @@ fn wrap_of(lines: &[&str], column: usize) -> Option<Wrap> {
             continue;
         }
         let [hard_ids, soft_ids] = [hard, soft].map(|wrap| completed(pieces, wrap).map(|(_, ids)| ids));
-        let (by_hard, by_soft) =
-            (hard_ids.is_some() && hard_ids >= soft_ids, soft_ids.is_some() && soft_ids >= hard_ids);
+        let by_hard = hard_ids.is_some() && hard_ids >= soft_ids;
+        let by_soft = soft_ids.is_some() && soft_ids >= hard_ids;
         let by_hard = by_hard || !by_soft && width(line) == column && splits_id(line, piece);
         is_proven |= by_hard || by_soft || closes_bracket(line, piece);
         lead += 2 * (i32::from(by_hard) - i32::from(by_soft));
@@ -177,7 +180,9 @@ fn whole_line(lines: &[&str], wrap: Option<Wrap>) -> (String, usize) {
     let known = wrap.into_iter().chain(own).find_map(|wrap| Some((wrap, completed(pieces, wrap)?.0)));
     let mut count = known.map_or(1, |(_, count)| count);
     let Some(glue) = known.map(|(wrap, _)| wrap).or(wrap) else { return (lines[0].to_owned(), 1) };
-    if let Some(wrap) = wrap.filter(|_| count > 1 || has_time(lines[0])) {
+    if let Some(wrap) = wrap
+        && (count > 1 || has_time(lines[0]))
+    {
         let is_cut = |count: usize| {
             wrap.is_hard && width(lines[count - 1]) == wrap.column && !ends_sentence(lines[count - 1])
         };
@@ -230,7 +235,8 @@ fn is_foreign(lines: &[&str], index: usize) -> bool {
     let words: Vec<&str> = line.split_whitespace().collect();
     let head =
         |text: &str| LogLine::parse(&unwrapped(text)).map(|(line, _)| (line.pid, line.role, line.at_ms));
-    let (own, next) = (head(lines[0]), lines.get(index + 1).and_then(|next| head(next)));
+    let own = head(lines[0]);
+    let next = lines.get(index + 1).and_then(|next| head(next));
     let is_other_log = own.zip(next).is_some_and(|(own, next)| {
         next.2 < own.2 || next.0 != own.0 && ![own.1, next.1].contains(&LoggedRole::Child)
     });
@@ -274,7 +280,8 @@ fn completed(pieces: &[&str], wrap: Wrap) -> Option<(usize, usize)> {
         });
         Some((line.role, said))
     };
-    let (mut best, mut found) = (meaning(1), None);
+    let mut best = meaning(1);
+    let mut found = None;
     for count in 2..=pieces.len() {
         let next = meaning(count);
         let is_better = match (&best, &next) {

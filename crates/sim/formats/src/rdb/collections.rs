@@ -52,7 +52,8 @@ pub(super) fn write_sorted_set(writer: &mut RdbWriter, set: &SortedSetValue) {
 }
 
 pub(super) fn write_packed<'a>(writer: &mut RdbWriter, elements: impl Iterator<Item = &'a [u8]>) {
-    let (mut body, mut count) = (Vec::new(), 0);
+    let mut body = Vec::new();
+    let mut count = 0;
     for element in elements {
         listpack::push(&mut body, element);
         count += 1;
@@ -73,7 +74,8 @@ fn encode_intset(set: &SetValue) -> Vec<u8> {
 fn decode_intset(bytes: &[u8], most: usize) -> Option<Vec<Bytes>> {
     let (head, rest) = bytes.split_first_chunk::<8>()?;
     let number = |place: usize| u32::from_le_bytes([0, 1, 2, 3].map(|at| head[place + at])) as usize;
-    let (width, count) = (number(0), number(4));
+    let width = number(0);
+    let count = number(4);
     let is_whole = matches!(width, 2 | 4 | 8) && width.checked_mul(count) == Some(rest.len());
     let text = |number: &[u8]| Bytes::from(listpack::signed(number).to_string().into_bytes());
     is_whole.then(|| rest.chunks(width).take(most.saturating_add(1)).map(text).collect())
@@ -82,7 +84,8 @@ fn decode_intset(bytes: &[u8], most: usize) -> Option<Vec<Bytes>> {
 /// Decodes a zipmap, the hash encoding before Redis 2.6. Lengths take one or five bytes, and a value may be followed by
 /// padding.
 fn read_zipmap(bytes: &[u8], most: usize) -> Option<Vec<Bytes>> {
-    let (mut rest, mut elements) = (bytes.get(1..)?, Vec::new());
+    let mut rest = bytes.get(1..)?;
+    let mut elements = Vec::new();
     while *rest.first()? != 0xff && elements.len() <= most {
         let (length, behind) = match rest.split_first()? {
             (0xfe, long) => (u32::from_le_bytes(*long.first_chunk()?) as usize, long.get(4..)?),
@@ -111,7 +114,8 @@ pub(super) fn read_hash(reader: &mut RdbReader<'_>, kind: u8) -> Result<HashValu
         opcode::HASH_ZIPMAP => read_packed(reader, read_zipmap)?,
         _ => {
             for _ in 0..reader.length()? {
-                let (field, value) = (reader.string()?, reader.string()?);
+                let field = reader.string()?;
+                let value = reader.string()?;
                 hash.set(&field, value, ANY_SIZE);
             }
             return Ok(hash);

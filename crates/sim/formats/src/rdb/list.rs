@@ -26,7 +26,8 @@ pub(super) fn write(writer: &mut RdbWriter, list: &VecDeque<Bytes>) {
 
 fn split_into_nodes(list: &VecDeque<Bytes>, limits: ListLimits) -> Vec<(u64, Vec<u8>)> {
     let mut nodes = Vec::new();
-    let (mut body, mut count) = (Vec::new(), 0);
+    let mut body = Vec::new();
+    let mut count = 0;
     let close = |body: &mut Vec<u8>, count: &mut usize, nodes: &mut Vec<_>| {
         if *count > 0 {
             nodes.push((opcode::PACKED, listpack::finish(body, *count)));

@@ -116,8 +116,11 @@ fn load_after_header(
     let mut aux = AuxReader::default();
     let mut keys = BTreeSet::new();
     let mut functions = Functions::default();
-    let (mut records, mut expired, mut imports) = (Vec::new(), Vec::new(), Vec::new());
-    let (mut database, mut expires_at_ms) = (DatabaseId::FIRST, None);
+    let mut records = Vec::new();
+    let mut expired = Vec::new();
+    let mut imports = Vec::new();
+    let mut database = DatabaseId::FIRST;
+    let mut expires_at_ms = None;
     loop {
         match reader.byte()? {
             opcode::EXPIRES_S => {

@@ -30,7 +30,8 @@ struct Repeat {
 /// Compresses a string, in linear time. The result is longer than the input if too little repeats.
 pub(super) fn compress(input: &[u8]) -> Vec<u8> {
     let mut seeds = Seeds::for_length(input.len());
-    let (mut out, mut done) = (Vec::new(), 0);
+    let mut out = Vec::new();
+    let mut done = 0;
     while let Some(repeat) = seeds.next_repeat(input, done) {
         write_literals(&mut out, &input[done..repeat.span.start]);
         write_copies(&mut out, &repeat);

@@ -98,7 +98,8 @@ impl<'a> RdbReader<'a> {
     }
 
     fn compressed(&mut self) -> Result<Bytes, RdbError> {
-        let (packed, length) = (self.length()?, self.length()?);
+        let packed = self.length()?;
+        let length = self.length()?;
         let packed = self.take(packed)?;
         // The length is only a claim.
         self.take_room(length.min(packed.len() as u64 * lzf::MOST_GROWTH))?;

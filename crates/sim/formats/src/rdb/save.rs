@@ -66,7 +66,8 @@ fn write_records<'a>(writer: &mut RdbWriter, mut records: impl Iterator<Item = R
     while let Some(record) = records.next() {
         if selected.replace(record.database) != Some(record.database) {
             let rest = records.clone().take_while(|next| next.database == record.database);
-            let (mut count, mut expiring) = (0, 0);
+            let mut count = 0;
+            let mut expiring = 0;
             for record in std::iter::once(record).chain(rest) {
                 count += 1;
                 expiring += u64::from(record.expires_at_ms.is_some());

@@ -110,7 +110,8 @@ fn read_id(reader: &mut RdbReader<'_>) -> Result<EntryId, RdbError> {
 }
 
 fn read_raw_id(reader: &mut RdbReader<'_>) -> Result<EntryId, RdbError> {
-    let (ms, seq) = (u64::from_be_bytes(reader.array()?), u64::from_be_bytes(reader.array()?));
+    let ms = u64::from_be_bytes(reader.array()?);
+    let seq = u64::from_be_bytes(reader.array()?);
     Ok(EntryId { ms, seq })
 }
 
@@ -124,7 +125,8 @@ pub(super) fn read(reader: &mut RdbReader<'_>, kind: u8) -> Result<StreamValue, 
         let added = node.and_then(|node| stream.add_node(id, node));
         added.ok_or_else(|| reader.fault(RdbFault::Inside))?;
     }
-    let (length, last_id) = (reader.length()?, read_id(reader)?);
+    let length = reader.length()?;
+    let last_id = read_id(reader)?;
     if length != stream.len() as u64 {
         return Err(reader.fault(RdbFault::Inside));
     }
@@ -132,7 +134,8 @@ pub(super) fn read(reader: &mut RdbReader<'_>, kind: u8) -> Result<StreamValue, 
         // Servers before 7.0 did not count what was deleted.
         stream.set_ids(last_id, Some(length), None);
     } else {
-        let (_first, max_deleted_id) = (read_id(reader)?, read_id(reader)?);
+        let _first = read_id(reader)?;
+        let max_deleted_id = read_id(reader)?;
         stream.set_ids(last_id, Some(reader.length()?), Some(max_deleted_id));
     }
     for _ in 0..reader.length()? {
@@ -145,7 +148,8 @@ pub(super) fn read(reader: &mut RdbReader<'_>, kind: u8) -> Result<StreamValue, 
 }
 
 fn read_group(reader: &mut RdbReader<'_>, kind: u8, stream: &mut StreamValue) -> Result<(), RdbError> {
-    let (name, last_id) = (reader.string()?, read_id(reader)?);
+    let name = reader.string()?;
+    let last_id = read_id(reader)?;
     let entries_read = match kind {
         opcode::STREAM => stream.entries_added_up_to(last_id, Model::default()),
         _ => Some(reader.length()?).filter(|read| *read != UNKNOWN),
@@ -155,11 +159,13 @@ fn read_group(reader: &mut RdbReader<'_>, kind: u8, stream: &mut StreamValue) ->
     }
     let mut pending = Vec::new();
     for _ in 0..reader.length()? {
-        let (id, delivered_ms) = (read_raw_id(reader)?, i64::from_le_bytes(reader.array()?));
+        let id = read_raw_id(reader)?;
+        let delivered_ms = i64::from_le_bytes(reader.array()?);
         pending.push((id, delivered_ms, reader.length()?));
     }
     for _ in 0..reader.length()? {
-        let (consumer, seen_ms) = (reader.string()?, i64::from_le_bytes(reader.array()?));
+        let consumer = reader.string()?;
+        let seen_ms = i64::from_le_bytes(reader.array()?);
         let active_ms = if kind >= opcode::STREAM_3 { i64::from_le_bytes(reader.array()?) } else { seen_ms };
         stream.restore_consumer(&name, &consumer, StreamConsumer { seen_ms, active_ms });
         for _ in 0..reader.length()? {
@@ -201,9 +207,11 @@ mod tests {
                 ms => stream.append(EntryId { ms, seq: 0 }, fields, NodeLimits { entries: 2, bytes: 0 }),
             }
         };
-        let (mut often_saved, mut never_saved) = (StreamValue::default(), StreamValue::default());
+        let mut often_saved = StreamValue::default();
+        let mut never_saved = StreamValue::default();
         for step in 1..=5 {
-            let (before, snapshot) = (saves(&often_saved), often_saved.clone());
+            let before = saves(&often_saved);
+            let snapshot = often_saved.clone();
             edit(&mut often_saved, step);
             edit(&mut never_saved, step);
             assert_eq!(saves(&snapshot), before);

@@ -81,7 +81,8 @@ pub(super) fn read(reader: &mut RdbReader<'_>, kind: u8) -> Result<HashValue, Rd
     }
     for _ in 0..reader.length()? {
         let distance = if kind == TIMED_HASH { reader.length()?.checked_sub(1) } else { None };
-        let (field, value) = (reader.string()?, reader.string()?);
+        let field = reader.string()?;
+        let value = reader.string()?;
         let at_ms = match kind {
             TIMED_HASH => distance.map(|distance| earliest.wrapping_add_unsigned(distance)),
             _ => Some(i64::from_le_bytes(reader.array()?)).filter(|at_ms| *at_ms != -1),

@@ -176,7 +176,8 @@ mod tests {
     #[test]
     fn cm_33_libraries_that_are_the_same_have_the_same_digest() {
         let library = |name: &str| Bytes::from(format!("#!lua name={name}\n").into_bytes());
-        let (mut one, mut other) = (Functions::default(), Functions::default());
+        let mut one = Functions::default();
+        let mut other = Functions::default();
         for name in ["a", "b", "c"] {
             assert_eq!(one.add(library(name), false), Ok(name.to_owned()));
         }

@@ -164,9 +164,12 @@ impl HashValue {
 
     /// Changes when a field expires; does nothing if the field is not there.
     pub fn set_expiry(&mut self, field: &[u8], at_ms: Option<i64>) {
-        let Some(from) = self.fields().get_index_of(field).filter(|_| self.expiry(field) != at_ms) else {
+        let Some(from) = self.fields().get_index_of(field) else {
             return;
         };
+        if self.expiry(field) == at_ms {
+            return;
+        }
         self.enable_field_ttls();
         self.replace_field_expiry(field, at_ms);
         if self.is_packed() {
@@ -187,7 +190,8 @@ impl HashValue {
     /// Converts to an encoding that can hold field TTLs. Redis never converts back.
     pub fn enable_field_ttls(&mut self) {
         if !self.supports_field_ttls() {
-            let (is_packed, fields) = (self.is_packed(), std::mem::take(self.fields_mut()));
+            let is_packed = self.is_packed();
+            let fields = std::mem::take(self.fields_mut());
             self.form =
                 HashForm::Timed(Box::new(TimedFields { fields, is_packed, times: Deadlines::default() }));
         }

@@ -102,7 +102,8 @@ impl SetValue {
         if self.members.contains(member) {
             return false;
         }
-        let (number, len) = (parse_canonical_integer(member), self.members.len());
+        let number = parse_canonical_integer(member);
+        let len = self.members.len();
         let fits = limits.others.is_some_and(|others| len < others.entries && member.len() <= others.value);
         self.form = match self.form {
             SetForm::Numbers if number.is_some() => SetForm::Numbers,

@@ -141,9 +141,11 @@ mod tests {
 
     #[test]
     fn an_edited_string_equals_one_that_was_set_and_leaves_its_clones_alone() {
-        let (mut string, mut plain) = (StringValue::default(), Vec::new());
+        let mut string = StringValue::default();
+        let mut plain = Vec::new();
         for step in 1..600 {
-            let (offset, part) = ((mix(step) % step * 32) as usize, vec![step as u8; (step % 300) as usize]);
+            let offset = (mix(step) % step * 32) as usize;
+            let part = vec![step as u8; (step % 300) as usize];
             let snapshot = (step % 3 == 0).then(|| (string.clone(), plain.clone()));
             string.write(offset, &part);
             plain.resize(plain.len().max(offset + part.len()), 0);

@@ -202,9 +202,11 @@ impl Cluster {
         if is_given_up && self.manual_failover.replica != Some(node) {
             return false;
         }
-        let (now, timeout) = (cx.now_ms, self.node_timeout());
+        let now = cx.now_ms;
+        let timeout = self.node_timeout();
         let peer = self.view.peer(node);
-        let (has_link, pending) = (peer.link().is_some(), peer.ping_sent() != 0);
+        let has_link = peer.link().is_some();
+        let pending = peer.ping_sent() != 0;
         let quiet = now - self.view.pong_received(node) > self.settings.ping_interval();
         if has_link && !pending && quiet && self.keeps(Rule::QuietNodesArePinged) {
             self.send_ping(node, data, cx);
@@ -230,7 +232,8 @@ impl Cluster {
     /// Closes a link whose PING is unanswered for half the node timeout, in case only the connection is broken
     /// (CR-6.2).
     fn close_link_if_stale(&mut self, node: NodeIx, cx: &mut Context<'_>) {
-        let (now, timeout) = (cx.now_ms, self.node_timeout());
+        let now = cx.now_ms;
+        let timeout = self.node_timeout();
         let peer = self.view.peer(node);
         let Some(link) = peer.link() else { return };
         let unanswered = peer.ping_sent() != 0 && now - peer.ping_sent() > timeout / 2;

@@ -37,8 +37,8 @@ impl PacketFilter {
 impl Cluster {
     /// Runs `DEBUG switch value`; returns false if this version has no such switch.
     pub(crate) fn set_debug_switch(&mut self, command: &Command) -> Result<bool, Reply> {
-        let (has_first, has_all) =
-            (self.has(Change::DebugDisturbsBus), self.has(Change::DebugStopsReconnects));
+        let has_first = self.has(Change::DebugDisturbsBus);
+        let has_all = self.has(Change::DebugStopsReconnects);
         if command.is(1, "drop-cluster-packet-filter") {
             self.debug.filter = match required_integer(command, 2)? {
                 -2 if has_first => PacketFilter::All,

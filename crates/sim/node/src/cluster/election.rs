@@ -58,7 +58,9 @@ impl Cluster {
         if self.slot_count(master) == 0 && !self.has(Change::SlotlessMasterReplaced) {
             return self.emit_cannot_failover(CannotFailover::MasterWithoutSlots, cx);
         }
-        if let Some(why) = self.check_data_age(host.data(), cx.clock).filter(|_| !manual) {
+        if let Some(why) = self.check_data_age(host.data(), cx.clock)
+            && !manual
+        {
             return self.emit_cannot_failover(why, cx);
         }
         let mut auth_age = cx.now_ms - self.candidacy.time;
@@ -89,8 +91,9 @@ impl Cluster {
 
     /// Takes the election's epoch and promotes this replica, after a majority has voted for it (EL-11, EL-18).
     fn win_election(&mut self, manual: bool, host: &mut impl ClusterHost, cx: &mut Context<'_>) {
-        let (epoch, votes, needed) =
-            (self.candidacy.epoch, self.candidacy.votes, self.quorum(Rule::MajorityElects));
+        let epoch = self.candidacy.epoch;
+        let votes = self.candidacy.votes;
+        let needed = self.quorum(Rule::MajorityElects);
         cx.emit(Event::ElectionWon { epoch, votes, needed });
         if self.config_epoch() < epoch && self.keeps(Rule::WinnerTakesElectedEpoch) {
             self.set_config_epoch(epoch, rcsim_observe::reason::EpochCause::Election, cx);
@@ -112,7 +115,10 @@ impl Cluster {
     /// Returns my master if it is flagged FAIL or a manual failover is ready (EL-2).
     #[inline]
     fn master_needing_failover(&mut self, manual: bool) -> Option<NodeIx> {
-        let master = self.my_master().filter(|_| !self.am_master())?;
+        let master = self.my_master()?;
+        if self.am_master() {
+            return None;
+        }
         if !self.has_failed(master) && !manual {
             self.told_cannot_failover = None;
             return None;
@@ -163,14 +169,15 @@ impl Cluster {
     ) -> Result<(), Ignored> {
         let voter = self.is_master(sender) && self.slot_count(sender) > 0;
         let in_time = header.current_epoch >= self.candidacy.epoch;
-        let (of_voters, of_now) =
-            (self.keeps(Rule::VotesComeFromVoters), self.keeps(Rule::VotesAreOfThisElection));
+        let of_voters = self.keeps(Rule::VotesComeFromVoters);
+        let of_now = self.keeps(Rule::VotesAreOfThisElection);
         if (of_voters && !voter) || (of_now && !in_time) {
             return Err(Ignored::InvalidVote);
         }
         self.candidacy.votes += 1;
         self.deferred.handle_failover = true;
-        let (votes, epoch) = (self.candidacy.votes, self.candidacy.epoch);
+        let votes = self.candidacy.votes;
+        let epoch = self.candidacy.epoch;
         cx.emit(Event::VoteReceived { from: sender, votes, epoch });
         Ok(())
     }

@@ -127,7 +127,8 @@ impl Cluster {
         let best_first = self.keeps(Rule::GreaterOffsetFirst);
         let ids_decide = self.has(Change::SmallerIdBreaksTies);
         let ahead = |replica: &&NodeIx| {
-            let (theirs, mine) = (self.view.peer(**replica).repl_offset, data.replica_offset());
+            let theirs = self.view.peer(**replica).repl_offset;
+            let mine = data.replica_offset();
             let ties = theirs == mine && ids_decide && registry.id(**replica) < registry.id(self.me());
             **replica != self.me()
                 && !self.view.flags(**replica).any(NodeFlags::NOFAILOVER)
@@ -139,9 +140,12 @@ impl Cluster {
     /// Counts the other failed masters whose replicas may start their election first, because their shard ID is smaller
     /// (DV-17).
     fn failed_masters_rank(&self, clock: Clock) -> u32 {
-        let Some(mine) = self.shards.of(self.me()).filter(|_| self.has(Change::FailedMastersRank)) else {
+        let Some(mine) = self.shards.of(self.me()) else {
             return 0;
         };
+        if !self.has(Change::FailedMastersRank) {
+            return 0;
+        }
         let factor = i64::from(self.settings.cluster_replica_validity_factor);
         let oldest = clock.now_ms - self.node_timeout() * factor;
         let goes_first = |(node, flags): &(NodeIx, NodeFlags)| {

@@ -22,7 +22,8 @@ impl Cluster {
         let now = self.cached_clock(clock).cached_s();
         let banned = self.banned.iter().filter(|(_, until)| **until >= now);
         let forgotten = banned.map(|(id, until)| (*id, (until - now) as u64)).collect();
-        let (shard, names) = (self.shards.of(self.me()), self.names.clone());
+        let shard = self.shards.of(self.me());
+        let names = self.names.clone();
         Some(Box::new(Extensions { shard, forgotten, secret: self.secret, names }))
     }
 
@@ -73,7 +74,8 @@ impl Cluster {
 
     /// The capability flags that I would have recorded for a peer of this version after its first messages.
     pub(super) fn capability_flags_of(&self, version: Model) -> NodeFlags {
-        let (mut flags, light) = (NodeFlags::NONE, NodeFlags::LIGHT_PUBLISH | NodeFlags::LIGHT_MODULE);
+        let mut flags = NodeFlags::NONE;
+        let light = NodeFlags::LIGHT_PUBLISH | NodeFlags::LIGHT_MODULE;
         flags.set(NodeFlags::EXTENSIONS, self.has(Change::ShardIds) && version.has(Change::ShardIds));
         if self.has(Change::PublishIsShort) {
             flags |= version.announced_flags() & light;

@@ -97,7 +97,8 @@ impl Cluster {
         }
         let reports = self.count_failure_reports(subject, cx.clock);
         let own_vote = self.counts_as_reporter(self.me());
-        let (have, needed) = (reports + u32::from(own_vote), self.quorum(Rule::MajorityFails));
+        let have = reports + u32::from(own_vote);
+        let needed = self.quorum(Rule::MajorityFails);
         if have < needed {
             cx.emit(Event::FailQuorumMissing { subject, have, needed });
             return;

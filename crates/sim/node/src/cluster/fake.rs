@@ -88,7 +88,9 @@ impl Network {
     pub(crate) fn with_settings(version: Model, configure: impl FnOnce(&mut Settings)) -> Network {
         let mut settings = Settings { cluster_node_timeout: TIMEOUT_MS, ..Settings::default() };
         configure(&mut settings);
-        let (settings, mut registry, mut chance) = (Arc::new(settings), Registry::new(), Counter::default());
+        let settings = Arc::new(settings);
+        let mut registry = Registry::new();
+        let mut chance = Counter::default();
         let table = formed_table(version, &mut registry);
         let effects = &mut Effects::new();
         let cx = &mut Context::new(START_MS, &mut registry, &mut chance, effects);
@@ -158,7 +160,8 @@ impl Network {
 
     /// Runs a CLUSTER command on a member, such as `FAILOVER FORCE`.
     pub(crate) fn command(&mut self, node: NodeIx, line: &str) -> ReplyResult {
-        let (command, mut reply) = (Command::new(["CLUSTER"].into_iter().chain(line.split(' '))), None);
+        let command = Command::new(["CLUSTER"].into_iter().chain(line.split(' ')));
+        let mut reply = None;
         self.turn(node, |cluster, host, cx| reply = Some(cluster.run_command(&command, host, cx)));
         reply.expect("the turn has run")
     }
@@ -178,7 +181,8 @@ impl Network {
 
     /// Hands a message to a member on one of its links. Returns the receiver's events.
     pub(crate) fn receive(&mut self, to: NodeIx, link: LinkId, message: &Message) -> Vec<Event> {
-        let (has_fast_path, mut was_fast) = (self.has_fast_path, false);
+        let has_fast_path = self.has_fast_path;
+        let mut was_fast = false;
         let events = self.turn(to, |cluster, host, cx| {
             was_fast = has_fast_path && cluster.try_fast_path(link, message, host, cx);
             if !was_fast {
@@ -276,7 +280,8 @@ pub(crate) fn ip(node: NodeIx) -> IpAddr {
 /// The node table that all members share. Registers their IDs in an empty registry.
 pub(crate) fn formed_table(version: Model, registry: &mut Registry) -> FormedTable {
     let member = |node: NodeIx| {
-        let (shard, id) = (node.0 % 3, |number: u32| NodeId::from_random([number.into(), 0, 0]));
+        let shard = node.0 % 3;
+        let id = |number: u32| NodeId::from_random([number.into(), 0, 0]);
         let slot = |number: u32| Slot::new(number as u16).unwrap_or(Slot::LAST);
         let slots = SlotSet::range(slot(shard * 6_000), slot(shard * 6_000 + 5_999));
         let is_master = MASTERS.contains(&node);

@@ -61,7 +61,8 @@ pub struct FormedTable {
 
 impl From<Vec<FormedMember>> for FormedTable {
     fn from(members: Vec<FormedMember>) -> FormedTable {
-        let (mut slots, mut shards) = (SlotTable::new(), Shards::default());
+        let mut slots = SlotTable::new();
+        let mut shards = Shards::default();
         for member in &members {
             shards.set(member.id, member.shard);
             slots.set_owner(&member.slots, Some(member.id));

@@ -45,10 +45,12 @@ impl Cluster {
             let batch = &mut drawn[..draws.min(wanted - gossip.len())];
             cx.chance.pick_gossip_candidates(&self.view, link, draws == 3 * wanted, batch);
             draws -= batch.len();
-            let (mut left, mut is_prefetched) = (&*batch, false);
+            let mut left = &*batch;
+            let mut is_prefetched = false;
             while fresh > 0 && !left.is_empty() {
                 // Each pick uses up at most one candidate, so taking `fresh` picks at once cannot overshoot.
-                let (next, before) = (&left[..left.len().min(fresh)], gossip.len());
+                let next = &left[..left.len().min(fresh)];
+                let before = gossip.len();
                 let taken = self.view.add_gossip_entries_fast(next, gossip, mentions);
                 fresh -= gossip.len() - before;
                 left = &left[taken..];

@@ -240,7 +240,8 @@ impl Cluster {
         if let Some(master) = self.view.peer_mut(node).master.take() {
             self.detach_replica(node, master);
         }
-        let (outbound, inbound) = (self.view.peer(node).link(), self.view.inbound_link(node));
+        let outbound = self.view.peer(node).link();
+        let inbound = self.view.inbound_link(node);
         for link in [outbound, inbound].into_iter().flatten() {
             self.free_link(link, LinkDown::PeerRemoved, cx);
         }

@@ -110,9 +110,12 @@ impl Cluster {
     /// turn.
     pub(super) fn handle_manual_failover(&mut self, data: &impl DataView, cx: &mut Context<'_>) {
         let state = self.manual_failover;
-        let Some(offset) = state.master_offset.filter(|_| state.in_progress() && !state.ready) else {
+        let Some(offset) = state.master_offset else {
             return;
         };
+        if !state.in_progress() || state.ready {
+            return;
+        }
         if offset == data.replica_offset() {
             self.manual_failover.ready = true;
             // An earlier election must not delay this one (DV-48).

@@ -71,7 +71,8 @@ impl Cluster {
 
     /// Sets my NOFAILOVER flag from `cluster-replica-no-failover` (FL-10, BS-6).
     pub(crate) fn apply_configured_no_failover(&mut self) {
-        let (me, before) = (self.me(), self.view.flags(self.me()));
+        let me = self.me();
+        let before = self.view.flags(self.me());
         self.view.set_flags(me, NodeFlags::NOFAILOVER, self.settings.cluster_replica_no_failover);
         if self.view.flags(me) != before {
             self.deferred.save();

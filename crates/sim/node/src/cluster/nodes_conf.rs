@@ -156,10 +156,10 @@ struct NodesConfLine<'a> {
 impl fmt::Display for NodesConfLine<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let NodesConfLine { cluster, subject, .. } = *self;
-        let (ping_sent, pong_received) =
-            (cluster.view.peer(subject).ping_sent(), cluster.view.pong_received(subject));
-        let (epoch, state) =
-            (cluster.displayed_config_epoch(subject), link_state(cluster.shows_as_connected(subject)));
+        let ping_sent = cluster.view.peer(subject).ping_sent();
+        let pong_received = cluster.view.pong_received(subject);
+        let epoch = cluster.displayed_config_epoch(subject);
+        let state = link_state(cluster.shows_as_connected(subject));
         self.write_head(f)?;
         write!(f, " {ping_sent} {pong_received} {epoch} {state}")?;
         self.write_tail(f)
@@ -169,8 +169,10 @@ impl fmt::Display for NodesConfLine<'_> {
 impl NodesConfLine<'_> {
     /// Writes the ID, the address, the flags and the master.
     fn write_head(&self, f: &mut dyn fmt::Write) -> fmt::Result {
-        let (view, subject) = (&self.cluster.view, self.subject);
-        let (peer, flags) = (view.peer(subject), view.flags(subject));
+        let view = &self.cluster.view;
+        let subject = self.subject;
+        let peer = view.peer(subject);
+        let flags = view.flags(subject);
         let address = self.registry.address_of(view.address(subject));
         write!(f, "{} ", self.registry.id(subject))?;
         match self.is_saved {
@@ -194,7 +196,8 @@ impl NodesConfLine<'_> {
 
     /// Writes the slots.
     fn write_tail(&self, f: &mut dyn fmt::Write) -> fmt::Result {
-        let (peer, flags) = (self.cluster.view.peer(self.subject), self.cluster.view.flags(self.subject));
+        let peer = self.cluster.view.peer(self.subject);
+        let flags = self.cluster.view.flags(self.subject);
         if !peer.slots.is_empty() {
             write!(f, " {}", peer.slots)?;
         }
@@ -203,7 +206,8 @@ impl NodesConfLine<'_> {
 
     /// Writes the `name=value` fields after the hostname, without those that have no value (DV-63).
     fn write_fields(&self, f: &mut dyn fmt::Write) -> fmt::Result {
-        let (cluster, subject) = (self.cluster, self.subject);
+        let cluster = self.cluster;
+        let subject = self.subject;
         let names = cluster.names_of(subject);
         let port = |port: u16| if port == 0 { String::new() } else { port.to_string() };
         let secret = cluster.view.peer(subject).details().client_ip;
@@ -226,7 +230,8 @@ impl NodesConfLine<'_> {
 
     /// Writes the migrating and importing slots in ascending order. A slot in both states is shown as migrating (NC-3).
     fn open_slots(&self, f: &mut dyn fmt::Write) -> fmt::Result {
-        let (migrating, importing) = (&self.cluster.slots.migrating, &self.cluster.slots.importing);
+        let migrating = &self.cluster.slots.migrating;
+        let importing = &self.cluster.slots.importing;
         let open: BTreeSet<&Slot> = migrating.keys().chain(importing.keys()).gather();
         open.into_iter().try_for_each(|slot| match (migrating.get(slot), importing.get(slot)) {
             (Some(target), _) => write!(f, " [{slot}->-{}]", self.registry.id(*target)),

@@ -123,7 +123,8 @@ impl Cluster {
         host: &mut impl ClusterHost,
         cx: &mut Context<'_>,
     ) {
-        let (header, body) = (&message.header, &message.body);
+        let header = &message.header;
+        let body = &message.body;
         let was_replica = sender.is_some_and(|sender| self.view.flags(sender).any(NodeFlags::SLAVE));
         if !matches!(body, Body::Pong(_)) {
             self.discover_own_ip(link, message, cx);
@@ -141,7 +142,9 @@ impl Cluster {
             }
             self.send_pong(link, host.data(), cx);
         }
-        if let Some(sender) = sender.filter(|_| self.has(Change::MeetIsRepeated)) {
+        if let Some(sender) = sender
+            && self.has(Change::MeetIsRepeated)
+        {
             self.view.set_flags(sender, NodeFlags::MEET, false);
         }
         let Some(outbound) = self.check_sender_id(link, header, host, cx) else { return };
@@ -195,7 +198,10 @@ impl Cluster {
         cx: &mut Context<'_>,
     ) -> Option<Option<NodeIx>> {
         let record = self.links.get(link)?;
-        let Some(node) = record.node.filter(|_| !record.inbound) else { return Some(None) };
+        let Some(node) = record.node else { return Some(None) };
+        if record.inbound {
+            return Some(None);
+        }
         if self.view.flags(node).any(NodeFlags::HANDSHAKE) {
             return self.complete_handshake(link, node, header, host, cx).map(Some);
         }
@@ -221,7 +227,9 @@ impl Cluster {
         }
         let unbound = record.node.is_none();
         let sender = Some(header.sender).filter(|sender| self.view.knows(*sender));
-        if let Some(sender) = sender.filter(|_| unbound) {
+        if let Some(sender) = sender
+            && unbound
+        {
             self.assign_inbound_link(link, sender, cx);
         }
         sender

@@ -37,13 +37,17 @@ impl Cluster {
         host: &mut impl ClusterHost,
         cx: &mut Context<'_>,
     ) {
-        let Some(old_master) = self.my_master().filter(|_| !self.am_master()) else { return };
+        let Some(old_master) = self.my_master() else { return };
+        if self.am_master() {
+            return;
+        }
         let me = self.me();
         self.set_node_as_master(me);
         host.stop_replication(self, cx);
         let slots: Vec<Slot> = self.view.peer(old_master).slots.iter().collect();
         self.assign_slots(&slots, Some(me), BindCause::Promotion, cx);
-        let (epoch, count) = (self.config_epoch(), slots.len() as u32);
+        let epoch = self.config_epoch();
+        let count = slots.len() as u32;
         cx.emit(Event::Promoted { cause, old_master: Some(old_master), epoch, slots: count });
         self.update_state(cx);
         if self.keeps(Rule::PromotionIsDurable) && self.has(Change::SavesWaitForTurnEnd) {

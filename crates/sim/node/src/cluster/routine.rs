@@ -90,7 +90,8 @@ impl Cluster {
         data: &impl DataView,
         cx: &mut Context<'_>,
     ) {
-        let (header, sender) = (&message.header, message.header.sender);
+        let header = &message.header;
+        let sender = message.header.sender;
         self.count_received(message);
         let peer = self.view.peer_mut(sender);
         (peer.data_received, peer.repl_offset) = (cx.now_ms, header.offset);

@@ -87,7 +87,8 @@ impl Cluster {
         if self.view.flags(owner).any(NodeFlags::SLAVE) {
             self.set_node_as_master(owner);
             if owner == self.me() {
-                let (cause, epoch) = (PromotionCause::Update, update.config_epoch);
+                let cause = PromotionCause::Update;
+                let epoch = update.config_epoch;
                 cx.emit(Event::Promoted { cause, old_master: None, epoch, slots: 0 });
             }
         }
@@ -154,8 +155,8 @@ impl Cluster {
         if (lost_last || unites) && follows && self.keeps(Rule::EmptiedMasterFollows) {
             self.become_replica_of(claimant, ReconfigureCause::SlotsTaken, host, cx);
             self.defer_durable_save_and_state_update();
-        } else if let Some(grandmaster) =
-            self.master_of_my_master().filter(|_| !self.has(Change::SubReplicaMovesAtOnce))
+        } else if let Some(grandmaster) = self.master_of_my_master()
+            && !self.has(Change::SubReplicaMovesAtOnce)
         {
             self.become_replica_of(grandmaster, ReconfigureCause::SubReplica, host, cx);
             self.defer_durable_save_and_state_update();
@@ -196,7 +197,10 @@ impl Cluster {
             let all = self.view.peer(owner).slots.union(slots);
             self.view.set_slots(owner, all);
         }
-        if let Some(to) = to.filter(|_| first_slots && self.any_master_has_replicas()) {
+        if let Some(to) = to
+            && first_slots
+            && self.any_master_has_replicas()
+        {
             self.view.set_flags(to, NodeFlags::MIGRATE_TO, true);
         }
     }
@@ -271,7 +275,8 @@ impl Cluster {
             let from_epoch =
                 from.and_then(|from| self.view.get(from)).map_or(Epoch::ZERO, |peer| peer.config_epoch);
             let Some(first) = slots.iter().next().map(Slot::number) else { continue };
-            let (count, slots) = (slots.len().into(), MovedSlots(slots));
+            let count = slots.len().into();
+            let slots = MovedSlots(slots);
             cx.emit(Event::SlotsMoved {
                 from,
                 to,
@@ -388,8 +393,10 @@ impl Cluster {
 
     /// My master's master, if my master is itself a replica of a third node (SO-10).
     pub(super) fn master_of_my_master(&self) -> Option<NodeIx> {
-        let master =
-            self.my_master().filter(|_| !self.am_master() && self.keeps(Rule::NoReplicaOfAReplica))?;
+        let master = self.my_master()?;
+        if self.am_master() || !self.keeps(Rule::NoReplicaOfAReplica) {
+            return None;
+        }
         self.view.peer(master).master.filter(|grandmaster| *grandmaster != self.me())
     }
 }

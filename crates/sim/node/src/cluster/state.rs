@@ -73,7 +73,8 @@ impl Cluster {
     }
 
     fn count_coverage(&self) -> Coverage {
-        let (mut masters, mut reachable) = (0, 0);
+        let mut masters = 0;
+        let mut reachable = 0;
         for (_, flags) in self.view.slot_owners().filter(|(_, flags)| flags.any(NodeFlags::MASTER)) {
             masters += 1;
             reachable += u32::from(!flags.any(NodeFlags::PFAIL | NodeFlags::FAIL));

@@ -104,7 +104,8 @@ impl Stepwise {
         (settings, behaviour): (Arc<Settings>, Behaviour),
         registry: &mut Registry,
     ) -> Stepwise {
-        let (chance, effects) = (&mut Fixed, &mut Effects::new());
+        let chance = &mut Fixed;
+        let effects = &mut Effects::new();
         let cx = &mut Context::new(NOW_MS, registry, chance, effects);
         let mut cluster = Cluster::new(settings, behaviour, NOW_MS, me, NodeFlags::MYSELF);
         cluster.add_members_of_running_cluster(table, current_epoch, OFFSET, cx);
@@ -118,9 +119,11 @@ impl Stepwise {
     /// # Errors
     /// nodes.conf is corrupt.
     pub fn restarted(&self, nodes_conf: &[u8], registry: &mut Registry) -> Result<Stepwise, CorruptConfig> {
-        let (chance, effects) = (&mut Fixed, &mut Effects::new());
+        let chance = &mut Fixed;
+        let effects = &mut Effects::new();
         let cx = &mut Context::new(NOW_MS, registry, chance, effects);
-        let (settings, behaviour) = (Arc::clone(&self.cluster.settings), self.cluster.behaviour);
+        let settings = Arc::clone(&self.cluster.settings);
+        let behaviour = self.cluster.behaviour;
         let saved = nodes_conf::load(Some(nodes_conf), behaviour)?;
         let (me, flags) = Cluster::find_or_pick_identity(saved.as_ref(), cx);
         let mut cluster = Cluster::new(settings, behaviour, NOW_MS, me, flags);
@@ -138,7 +141,8 @@ impl Stepwise {
     ///
     /// Panics if the node opens or closes a link, which it has no reason for while its clock stands still.
     pub fn run_turn(&mut self, input: TurnInput<'_>, registry: &mut Registry) -> Vec<TurnOutput> {
-        let (chance, effects) = (&mut Fixed, &mut Effects::new());
+        let chance = &mut Fixed;
+        let effects = &mut Effects::new();
         let cx = &mut Context::new(NOW_MS, registry, chance, effects);
         self.handle(input, cx);
         loop {
@@ -214,7 +218,8 @@ impl Stepwise {
         };
         cluster.view.reorder(<[NodeIx]>::sort);
         for peer in cluster.view.others() {
-            let (remote, local) = (ip(&cluster, peer), ip(&cluster, cluster.me()));
+            let remote = ip(&cluster, peer);
+            let local = ip(&cluster, cluster.me());
             for inbound in [false, true] {
                 let link = cluster.add_established_link(peer, remote, local, inbound, NOW_MS);
                 let knows_extensions = cluster.has(Change::ShardIds);

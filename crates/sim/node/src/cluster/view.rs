@@ -465,7 +465,8 @@ impl View {
     /// Changes a record's node ID, for example when a handshake has found the real ID (HS-6). Its position in the order
     /// stays.
     pub(crate) fn rename(&mut self, from: NodeIx, to: NodeIx) {
-        let (pong_received, row) = (self.pong_received(from), self.rows[from.index()]);
+        let pong_received = self.pong_received(from);
+        let row = self.rows[from.index()];
         self.insert(to, row.flags, row.address, 0);
         self.order.pop();
         self.peers.swap(from.index(), to.index());
@@ -509,7 +510,9 @@ impl View {
     /// Recomputes a node's marks and pulse after its flags, link, slots or failure reports have changed.
     fn refresh_cached_node_bits(&mut self, node: NodeIx) {
         let row = &self.rows[node.index()];
-        let (flags, other, has_link) = (row.flags, node != self.me, row.is(LINK));
+        let flags = row.flags;
+        let other = node != self.me;
+        let has_link = row.is(LINK);
         let care = NodeFlags::PFAIL | NodeFlags::HANDSHAKE | NodeFlags::NOADDR;
         let unsettled = other && (flags.any(care) || !has_link);
         let watched =

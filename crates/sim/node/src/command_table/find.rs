@@ -76,7 +76,8 @@ impl CommandTable {
         let first = COMMANDS.iter().flat_map(Declaration::with_subcommands);
         let added = LATER.into_iter().flatten().filter(|(change, _)| version.has(*change));
         let rows = first.chain(added.flat_map(|(_, row)| row.with_subcommands()));
-        let (mut commands, mut subcommands) = (BTreeMap::new(), BTreeMap::<_, BTreeMap<_, _>>::new());
+        let mut commands = BTreeMap::new();
+        let mut subcommands = BTreeMap::<_, BTreeMap<_, _>>::new();
         for row in rows.map(|row| revise(*row, version)) {
             match row.name.split_once('|') {
                 Some((container, name)) => subcommands.entry(container).or_default().insert(name, row),
@@ -88,7 +89,8 @@ impl CommandTable {
             // The table lives as long as the process.
             container.subcommands = Vec::from_iter(rows.into_values()).leak();
         }
-        let (commands, mut buckets) = (Vec::from_iter(commands.into_values()), Box::new([None; BUCKETS]));
+        let commands = Vec::from_iter(commands.into_values());
+        let mut buckets = Box::new([None; BUCKETS]);
         for (index, command) in commands.iter().enumerate() {
             let prefix = lowercase_prefix(command.name.as_bytes());
             let mut bucket = bucket_of(prefix);
@@ -274,7 +276,8 @@ fn unknown_command(command: &Command, version: Model) -> Reply {
 
 #[cold]
 fn unknown_subcommand(name: &[u8], container: &Declaration) -> Reply {
-    let (name, container) = (shown(name, 128), container.name.to_ascii_uppercase());
+    let name = shown(name, 128);
+    let container = container.name.to_ascii_uppercase();
     Reply::err(format_args!("unknown subcommand '{name}'. Try {container} HELP."))
 }
 

@@ -100,7 +100,8 @@ impl Flags {
     /// Parses flags from a space-separated string. In a constant, an unknown flag is a compile error.
     pub(crate) const fn of(words: &str) -> Flags {
         let text = words.as_bytes();
-        let (mut bits, mut start) = (0, 0);
+        let mut bits = 0;
+        let mut start = 0;
         while start < text.len() {
             let mut end = start;
             while end < text.len() && text[end] != b' ' {
@@ -170,7 +171,8 @@ impl Flags {
 /// The bit of the flag whose name is `text[start..end]`.
 const fn flag_bit(text: &[u8], start: usize, end: usize) -> u64 {
     let lists = [SHOWN, HIDDEN, GROUPS];
-    let (mut list, mut number) = (0, 0);
+    let mut list = 0;
+    let mut number = 0;
     while list < lists.len() {
         let mut index = 0;
         while index < lists[list].len() {

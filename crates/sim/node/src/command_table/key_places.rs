@@ -334,7 +334,8 @@ fn sort_key_indexes(command: &Command) -> Vec<usize> {
 
 /// The key indexes of MIGRATE; empty if it has both a key argument and KEYS, which is an error.
 fn migrate_key_indexes(command: &Command) -> Vec<usize> {
-    let (mut index, named) = (6, command.word(3).is_some_and(|word| !word.is_empty()));
+    let mut index = 6;
+    let named = command.word(3).is_some_and(|word| !word.is_empty());
     while index < command.len() {
         index += match () {
             () if command.is(index, "keys") && named => return Vec::new(),

@@ -12,7 +12,8 @@ use crate::text::arguments::{ReplyResult, word};
 
 /// PUBLISH: the message goes to every linked node. The reply counts only the local receivers.
 pub(crate) fn publish_command(node: &mut Node, command: &Command, cx: &mut Context<'_>) -> ReplyResult {
-    let (channel, message) = (Bytes::from(word(command, 1)), Bytes::from(word(command, 2)));
+    let channel = Bytes::from(word(command, 1));
+    let message = Bytes::from(word(command, 2));
     let receivers =
         node.with_server(|server, parts| server.deliver_to_subscribers(&channel, &message, parts, cx));
     node.cluster.broadcast(Body::Publish(channel, message), false, &node.data, cx);
@@ -21,7 +22,8 @@ pub(crate) fn publish_command(node: &mut Node, command: &Command, cx: &mut Conte
 
 /// SPUBLISH: the message goes to the nodes of this shard. The reply counts only the local receivers.
 pub(crate) fn spublish_command(node: &mut Node, command: &Command, cx: &mut Context<'_>) -> ReplyResult {
-    let (channel, message) = (Bytes::from(word(command, 1)), Bytes::from(word(command, 2)));
+    let channel = Bytes::from(word(command, 1));
+    let message = Bytes::from(word(command, 2));
     let receivers =
         node.with_server(|server, parts| server.deliver_to_shard_subscribers(&channel, &message, parts, cx));
     node.cluster.broadcast_to_shard(Body::PublishShard(channel, message), &node.data, cx);

@@ -93,7 +93,9 @@ pub enum DiskStep {
 /// Makes the steps that write a snapshot also save its bulk, if it has any.
 pub(super) fn with_bulk(mut steps: Vec<DiskStep>, bulk: Weight) -> Vec<DiskStep> {
     let fsync = steps.iter().position(|step| matches!(step, DiskStep::Fsync { .. }));
-    if let Some(index) = fsync.filter(|_| !bulk.is_zero()) {
+    if let Some(index) = fsync
+        && !bulk.is_zero()
+    {
         steps.insert(index, DiskStep::SaveBulk(bulk));
     }
     steps

@@ -145,7 +145,8 @@ impl Data {
         command: &Command,
         clock: Clock,
     ) -> Reply {
-        let (dirty, pending) = (self.execution.dirty, self.execution.pending.len());
+        let dirty = self.execution.dirty;
+        let pending = self.execution.pending.len();
         self.execution.reads = reads;
         let reply = self.run_handler(run, command, clock).unwrap_or_else(|error| error);
         let instead = self.execution.instead.take();
@@ -174,7 +175,8 @@ impl Data {
         }
         let mut pending = std::mem::take(&mut self.execution.pending);
         let bracketed = pending.len() > 1;
-        let (first, last) = (pending[0].1, pending[pending.len() - 1].1);
+        let first = pending[0].1;
+        let last = pending[pending.len() - 1].1;
         if bracketed {
             self.propagate_to(Command::new(["MULTI"]), first, Reach::All, cx);
         }

@@ -81,7 +81,8 @@ pub(super) fn select_database(keyspace: &mut Keyspace, notices: &mut Vec<KeyNoti
 
 /// Turns key changes into events whose names depend on no command, such as expired keys, evicted keys and lost slots.
 fn collect_key_events_without_command(keyspace: &mut Keyspace, notices: &mut Vec<KeyNotice>) {
-    let (database, records) = (keyspace.id(), keyspace.take_key_events());
+    let database = keyspace.id();
+    let records = keyspace.take_key_events();
     notices.extend(records.into_iter().map(|(change, key)| build_key_notice(change, database, key, None)));
 }
 

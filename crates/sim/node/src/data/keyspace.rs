@@ -136,7 +136,8 @@ impl Keyspace {
     /// Creates or overwrites a key.
     pub fn insert(&mut self, key: &[u8], entry: KeyEntry) {
         self.watched.touch(key);
-        let (name, digest) = (digest::of_bytes(key), entry.value.digest());
+        let name = digest::of_bytes(key);
+        let digest = entry.value.digest();
         self.digest = self.digest.wrapping_add(digest::of_key(name, &entry, digest));
         self.bytes += entry.value.bytes();
         self.parts += entry.value.parts();
@@ -165,7 +166,8 @@ impl Keyspace {
             && old.len() == text.len()
         {
             old.overwrite(text);
-            let (name, digest) = (digest::of_bytes(key), old.digest());
+            let name = digest::of_bytes(key);
+            let digest = old.digest();
             let [before, after] =
                 [record.digest, digest].map(|value| digest::of_key(name, &record.entry, value));
             self.digest = self.digest.wrapping_sub(before).wrapping_add(after);
@@ -178,7 +180,8 @@ impl Keyspace {
 
     /// Edits a string in place, or a new empty one. The key must hold no other type.
     pub(crate) fn edit_string(&mut self, key: &[u8], edit: &mut dyn FnMut(&mut StringValue)) {
-        let (mut string, mut expires_at_ms) = (StringValue::default(), None);
+        let mut string = StringValue::default();
+        let mut expires_at_ms = None;
         if let Some(StoredKey { entry, .. }) = self.entries.get_mut(key)
             && let Value::String(old) = &mut entry.value
         {
@@ -296,8 +299,8 @@ impl Keyspace {
             return Some(changes);
         };
         let name = digest::of_bytes(key);
-        let (before, bytes) =
-            (digest::of_key(name, &record.entry, record.digest), record.entry.value.bytes());
+        let before = digest::of_key(name, &record.entry, record.digest);
+        let bytes = record.entry.value.bytes();
         let parts = record.entry.value.parts();
         let collection = C::of_mut(&mut record.entry.value)?;
         let changes = change(collection);
@@ -393,7 +396,8 @@ impl Keyspace {
 
     /// Deletes the keys of slots that another master now owns. With `is_told`, tracking clients get invalidations.
     pub(crate) fn delete_lost_slots(&mut self, slots: &[Slot], is_told: bool) {
-        let (is_kept, first) = (self.journal.is_kept, self.journal.records.len());
+        let is_kept = self.journal.is_kept;
+        let first = self.journal.records.len();
         self.journal.is_kept &= is_told;
         slots.iter().for_each(|slot| self.delete_slot(*slot));
         self.journal.records[first..].iter_mut().for_each(|(change, _)| *change = KeyChange::Lost);

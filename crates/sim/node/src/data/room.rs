@@ -147,9 +147,12 @@ impl KeyContext<'_> {
 
     /// Counts a part of a reply; an error once the reply does not fit.
     pub(super) fn take_reply_room(&mut self, bytes: impl FnOnce() -> u64) -> Result<(), Reply> {
-        let Some(room) = self.execution.room.as_mut().filter(|_| !self.execution.replayed) else {
+        let Some(room) = self.execution.room.as_mut() else {
             return Ok(());
         };
+        if self.execution.replayed {
+            return Ok(());
+        }
         room.replies -= bytes().cast_signed();
         if room.replies < 0 { Err(Reply::error(NO_ROOM_FOR_REPLY)) } else { Ok(()) }
     }

@@ -82,8 +82,10 @@ impl SlotExport {
 impl Data {
     /// Registers an export of these slots over this connection.
     pub(crate) fn add_export(&mut self, channel: SlotChannel, slots: SlotSet) {
-        let (snapshot, is_streaming) = (ExportSnapshot::Due, true);
-        let (queued, database) = (Vec::new(), DatabaseId::FIRST);
+        let snapshot = ExportSnapshot::Due;
+        let is_streaming = true;
+        let queued = Vec::new();
+        let database = DatabaseId::FIRST;
         let export = SlotExport { slots, snapshot, is_streaming, queued, queued_bytes: 0, database };
         self.exports.insert(channel, export);
     }
@@ -136,7 +138,9 @@ impl Data {
     /// Builds the commands that rebuild the keys of these slots, split into pieces.
     fn build_export_pieces(&self, slots: &SlotSet) -> VecDeque<(Arc<StreamChunk>, u64)> {
         let mut pieces = VecDeque::new();
-        let (mut commands, mut bytes, mut keys) = (Vec::new(), 0, 0);
+        let mut commands = Vec::new();
+        let mut bytes = 0;
+        let mut keys = 0;
         let mut selected = DatabaseId::FIRST;
         let found = self.keyspace.databases().flat_map(|database| {
             slots.iter().flat_map(|slot| database.keys_in_slot(slot)).map(|key| (database.id(), key))

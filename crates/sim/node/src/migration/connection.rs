@@ -83,7 +83,8 @@ impl SlotMigrations {
         while !parts.data.is_paused()
             && let Some(job) = self.find_running_job(|job| !job.postponed.is_empty())
         {
-            let (commands, channel) = (std::mem::take(&mut job.postponed), job.channel());
+            let commands = std::mem::take(&mut job.postponed);
+            let channel = job.channel();
             channel.into_iter().for_each(|channel| self.handle_commands(channel, &commands, parts, cx));
         }
     }
@@ -138,7 +139,8 @@ impl SlotMigrations {
         parts: &mut MigrationParts<'_>,
         cx: &mut Context<'_>,
     ) {
-        let (user, password) = (self.settings.masteruser.clone(), self.settings.masterauth.clone());
+        let user = self.settings.masteruser.clone();
+        let password = self.settings.masterauth.clone();
         let (stage, command) = if password.is_empty() {
             (JobStage::Establishes, self.build_establish_command(job, parts.cluster, cx))
         } else {
@@ -229,7 +231,8 @@ impl SlotMigrations {
 
     /// Builds SYNCSLOTS ESTABLISH, the first command on the connection. A target also propagates it to its replicas.
     pub(super) fn build_establish_command(&self, job: &Job, cluster: &Cluster, cx: &Context<'_>) -> Command {
-        let (me, name) = (cx.registry.id(cluster.me()).to_string(), job.name.to_string());
+        let me = cx.registry.id(cluster.me()).to_string();
+        let name = job.name.to_string();
         let end = if job.mark() == SlotMark::Migrating { "SOURCE" } else { "TARGET" };
         let head = ["CLUSTER", "SYNCSLOTS", "ESTABLISH", end, &me, "NAME", &name, "SLOTSRANGE"];
         let bounds = job.ranges.iter().flat_map(|(first, last)| [first.to_string(), last.to_string()]);

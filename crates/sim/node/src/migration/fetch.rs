@@ -91,7 +91,8 @@ impl SlotMigrations {
         if parts.data.is_paused() {
             return;
         }
-        let (clock, channel) = (cx.clock, self.allocate_channel());
+        let clock = cx.clock;
+        let channel = self.allocate_channel();
         let is_due = |other: &Job| other.name == job.name && clock.cached_s() - other.updated_s >= RETRY_S;
         let Some(entry) = self.find_running_job(is_due) else { return };
         (entry.end, entry.stage) = (JobEnd::Import { channel }, JobStage::Connecting);

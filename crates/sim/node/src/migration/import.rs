@@ -43,7 +43,8 @@ impl SlotMigrations {
         parts: &mut MigrationParts<'_>,
         cx: &mut Context<'_>,
     ) -> ControlFlow<()> {
-        let (is_syncslots, mut stage) = (command.is(0, "cluster"), job.stage);
+        let is_syncslots = command.is(0, "cluster");
+        let mut stage = job.stage;
         // A Redis source sends keys without an ACK first.
         if stage == JobStage::WaitsForAck
             && (job.is_started_by_target() || (is_syncslots && command.is(2, "ack")))

@@ -169,7 +169,8 @@ impl SlotMigrations {
 
     /// Removes the oldest finished jobs beyond the limit. In Valkey running jobs count towards it too.
     fn forget_old_jobs(&mut self) {
-        let (is_redis, running) = (self.behaviour.has(Change::TargetsFetchSlots), self.count_running());
+        let is_redis = self.behaviour.has(Change::TargetsFetchSlots);
+        let running = self.count_running();
         let limit = match is_redis {
             true => REMEMBERED_BY_REDIS + running,
             false => usize::try_from(self.settings.cluster_slot_migration_log_max_len).unwrap_or(usize::MAX),

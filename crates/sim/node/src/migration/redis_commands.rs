@@ -115,7 +115,8 @@ impl SlotMigrations {
     /// Builds one entry of CLUSTER MIGRATION STATUS. On a replica, the source is empty.
     fn build_status_entry(&self, job: &Job, cluster: &Cluster, cx: &Context<'_>) -> Reply {
         let ranges: Vec<String> = job.ranges.iter().map(|(first, last)| format!("{first}-{last}")).collect();
-        let (other, me) = (cx.registry.id(job.peer()).to_string(), cx.registry.id(cluster.me()).to_string());
+        let other = cx.registry.id(job.peer()).to_string();
+        let me = cx.registry.id(cluster.me()).to_string();
         let (operation, source, target) = match job.end {
             JobEnd::Export { .. } => ("migrate", me, other),
             JobEnd::Import { .. } => ("import", other, me),

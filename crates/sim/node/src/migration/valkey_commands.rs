@@ -33,7 +33,8 @@ impl SlotMigrations {
         cx: &mut Context<'_>,
     ) -> ReplyResult {
         self.check_migration_allowed(parts.cluster)?;
-        let (mut moves, mut index): (Vec<(AskedSlots, NodeIx)>, _) = (Vec::new(), 2);
+        let mut moves: Vec<(AskedSlots, NodeIx)> = Vec::new();
+        let mut index = 2;
         while index < command.len() {
             if !command.is(index, "slotsrange") {
                 return Err(syntax_error());
@@ -129,7 +130,8 @@ impl SlotMigrations {
         cluster: &Cluster,
     ) -> Result<(AskedSlots, NodeIx, usize), Reply> {
         let mut asked = AskedSlots { slots: SlotSet::empty(), ranges: Vec::new() };
-        let (mut owner, mut index) = (None, from);
+        let mut owner = None;
+        let mut index = from;
         while index < command.len() && integer(command, index).is_some() {
             let first = parse_slot_argument(command, index)?;
             if index + 1 == command.len() {
@@ -219,7 +221,9 @@ impl SlotMigrations {
             true => ("target", SlotMark::Migrating),
             false => ("source", SlotMark::Importing),
         };
-        let (mut name, mut peer, mut asked) = (None, None, None);
+        let mut name = None;
+        let mut peer = None;
+        let mut asked = None;
         let mut index = 3;
         while index < command.len() {
             if command.is(index, "slotsrange") && asked.is_none() {
@@ -259,7 +263,8 @@ impl SlotMigrations {
     /// Builds one entry of CLUSTER GETSLOTMIGRATIONS. A replica omits the source and target nodes.
     fn build_job_entry(&self, job: &Job, cluster: &Cluster, cx: &Context<'_>) -> Reply {
         let ranges: Vec<String> = job.ranges.iter().map(|(first, last)| format!("{first}-{last}")).collect();
-        let (other, me) = (cx.registry.id(job.peer()).to_string(), cx.registry.id(cluster.me()).to_string());
+        let other = cx.registry.id(job.peer()).to_string();
+        let me = cx.registry.id(cluster.me()).to_string();
         let (operation, nodes) = match job.end {
             JobEnd::Export { .. } => ("EXPORT", Some((other, me))),
             JobEnd::Import { .. } => ("IMPORT", Some((me, other))),

@@ -89,7 +89,8 @@ fn inputs(step: Step, peers: &mut Network, links: &[Option<LinkId>]) -> Vec<Inpu
 
 /// Plays a story on the member `me`. Returns the effects of each input, and how many inputs found the node at rest.
 fn play(story: &[Step], version: Model, me: NodeIx, may_rest: bool) -> (Vec<String>, usize) {
-    let (mut peers, chance) = (Network::new(version), &mut Counter::default());
+    let mut peers = Network::new(version);
+    let chance = &mut Counter::default();
     let process = LongRunning {
         settings: Settings::default(),
         behaviour: Behaviour { version, ..Behaviour::default() },
@@ -100,7 +101,8 @@ fn play(story: &[Step], version: Model, me: NodeIx, may_rest: bool) -> (Vec<Stri
     };
     let formed =
         Formed { process, me, table: formed_table(version, &mut peers.registry), current_epoch: Epoch(3) };
-    let (registry, effects) = (&mut peers.registry, &mut Effects::new());
+    let registry = &mut peers.registry;
+    let effects = &mut Effects::new();
     let mut node = Node::formed(formed, &mut Context::new(START_MS, registry, chance, effects));
     let mut connect = |peer: NodeIx| {
         node.add_established_link_at_boot(peer, ip(peer), ip(me), false, START_MS);
@@ -113,14 +115,16 @@ fn play(story: &[Step], version: Model, me: NodeIx, may_rest: bool) -> (Vec<Stri
     let mut all =
         vec![Input::Client(ConnectionId(1), ClientInput::Opened { remote: ([10, 0, 1, 1], 40_000).into() })];
     all.extend([Ticks(10)].iter().chain(story).flat_map(|step| inputs(*step, &mut peers, &links)));
-    let (mut now_ms, mut rests) = (START_MS, 0);
+    let mut now_ms = START_MS;
+    let mut rests = 0;
     let effects = all.into_iter().map(|input| {
         now_ms += 100;
         if !may_rest {
             node.wake();
         }
         rests += usize::from(matches!(node.event_loop.rest, Rest::Until(_)));
-        let (registry, effects) = (&mut peers.registry, &mut Effects::new());
+        let registry = &mut peers.registry;
+        let effects = &mut Effects::new();
         node.handle(input, &mut Context::new(now_ms, registry, chance, effects));
         format!("{:?}", effects.as_slice())
     });
@@ -131,8 +135,8 @@ fn play(story: &[Step], version: Model, me: NodeIx, may_rest: bool) -> (Vec<Stri
 fn a_resting_node_has_the_same_effects_as_one_that_is_kept_awake() {
     for version in all_versions() {
         for (story, me) in STORIES.iter().flat_map(|story| [(story, MASTERS[0]), (story, REPLICAS[0])]) {
-            let ((effects, rests), (expected, _)) =
-                (play(story, version, me, true), play(story, version, me, false));
+            let (effects, rests) = play(story, version, me, true);
+            let (expected, _) = play(story, version, me, false);
             for (number, (effects, expected)) in effects.iter().zip(&expected).enumerate() {
                 assert_eq!(effects, expected, "{version:?}, {me:?}, input {number} of {story:?}");
             }

@@ -101,7 +101,10 @@ impl HotKeys {
         // Redis forgets the slot of a script that calls a command, so SLOTS never selects such a script.
         let has_slot = !std::mem::take(&mut self.running.has_called);
         let keys: Vec<&[u8]> = declaration.keys.of(command).collect();
-        let Some(first) = keys.first().filter(|_| !declaration.flags.any(Flags::PUBSUB)) else { return };
+        let Some(first) = keys.first() else { return };
+        if declaration.flags.any(Flags::PUBSUB) {
+            return;
+        }
         let cost = Cost { micros, bytes: pieces.iter().sum() };
         self.of_all_slots.add(cost);
         if self.options.slots.as_ref().is_some_and(|slots| !(has_slot && slots.contains(key_slot(first)))) {
@@ -152,8 +155,10 @@ impl Server {
         cx: &mut Context<'_>,
     ) {
         let SentCommand { connection, declaration, command } = sent;
-        let (is_in_exec, is_in_script) = (self.transaction.is_some(), self.scripts.protocol().is_some());
-        let (is_suspended, gets_replies) = (self.is_suspended(data), self.gets_replies(connection));
+        let is_in_exec = self.transaction.is_some();
+        let is_in_script = self.scripts.protocol().is_some();
+        let is_suspended = self.is_suspended(data);
+        let gets_replies = self.gets_replies(connection);
         let protocol = self.resp_version(connection);
         let Some(session) = self.active_hot_keys(cx.clock) else { return };
         let reply_bytes = reply.map_or(0, |reply| reply.resp_len(protocol));

@@ -202,7 +202,8 @@ impl Server {
     ) {
         let Some(session) = self.clients.session(connection) else { return };
         let Some(tracking) = &session.tracking else { return };
-        let (redirect, speaks_resp3) = (tracking.redirect, session.protocol > 2);
+        let redirect = tracking.redirect;
+        let speaks_resp3 = session.protocol > 2;
         let mut receiver = connection;
         if redirect != 0 {
             match self.clients.find_by_client_id(redirect) {

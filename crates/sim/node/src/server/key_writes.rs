@@ -36,7 +36,8 @@ impl Server {
             return;
         }
         let earlier_replies = self.clients.session(connection).map_or(0, |session| session.sent_replies);
-        let (keyspace, clock_ms) = (data.keyspace(), cx.clock.key_ms());
+        let keyspace = data.keyspace();
+        let clock_ms = cx.clock.key_ms();
         let keys = declaration
             .keys
             .of(command)
@@ -48,7 +49,9 @@ impl Server {
         changed.dedup_by_key(|(key, ..)| *key);
         for (key, before, after) in changed {
             let value_digest = keyspace.value_digest(key).unwrap_or(0);
-            let (database, key, command) = (keyspace.id().0, key.into(), declaration.name);
+            let database = keyspace.id().0;
+            let key = key.into();
+            let command = declaration.name;
             let write = KeyWrite { database, key, command, before, after, clock_ms, earlier_replies };
             cx.effects.push(Effect::KeyWritten(connection, Box::new(WrittenKey { write, value_digest })));
         }

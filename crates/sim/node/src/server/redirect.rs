@@ -113,10 +113,11 @@ impl Server {
         parts: &LowerParts<'_>,
         cx: &Context<'_>,
     ) -> Option<Reply> {
-        let (data, cluster) = (&*parts.data, parts.cluster);
+        let data = &*parts.data;
+        let cluster = parts.cluster;
         let mine = owner == cluster.me();
-        let (leaves, comes) =
-            (cluster.migrating().contains_key(&slot), cluster.importing().contains_key(&slot));
+        let leaves = cluster.migrating().contains_key(&slot);
+        let comes = cluster.importing().contains_key(&slot);
         if command.is_migrate && ((mine && leaves) || comes) {
             return None;
         }
@@ -129,7 +130,9 @@ impl Server {
         {
             return Some(try_again_error());
         }
-        if let Some(target) = cluster.migrating().get(&slot).filter(|_| mine || reads_for_master) {
+        if let Some(target) = cluster.migrating().get(&slot)
+            && (mine || reads_for_master)
+        {
             let (there, missing) = self.count_present_keys(keys, command, data, cx.clock);
             return match (there, missing) {
                 (_, 0) if reads_for_master && command.writes => {

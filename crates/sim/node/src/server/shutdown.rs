@@ -37,13 +37,17 @@ impl Server {
 
     /// Parses the arguments of SHUTDOWN. While a script is busy, only NOSAVE and ABORT are allowed.
     pub(crate) fn parse_shutdown(&self, command: &Command) -> Result<ShutdownRequest, Reply> {
-        let (mut options, mut abort) = (ShutdownOptions::default(), false);
+        let mut options = ShutdownOptions::default();
+        let mut abort = false;
         for index in 1..command.len() {
             let word = text(command, index);
             let is_known = !(command.is(index, "safe") || command.is(index, "failover"))
                 || self.has(Change::MasterHandsOver);
             let option = if command.is(index, "abort") { Some(&mut abort) } else { options.option(&word) };
-            let Some(option) = option.filter(|_| is_known) else { return Err(syntax_error()) };
+            let Some(option) = option else { return Err(syntax_error()) };
+            if !is_known {
+                return Err(syntax_error());
+            }
             *option = true;
         }
         if (abort && options != ShutdownOptions::default()) || options.are_contrary() {

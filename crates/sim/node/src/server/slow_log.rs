@@ -41,7 +41,8 @@ impl SlowLog {
         (at_s, amount): (i64, u64),
         most: i64,
     ) {
-        let (id, words) = (self.next_id, abbreviate_arguments(command));
+        let id = self.next_id;
+        let words = abbreviate_arguments(command);
         self.entries.push_front(SlowLogEntry { id, at_s, amount, words, client, client_name });
         self.next_id += 1;
         self.entries.truncate(usize::try_from(most).unwrap_or(usize::MAX));

@@ -168,7 +168,8 @@ impl Tracking {
             self.readers.values().map(BTreeSet::len).sum::<usize>(),
             "the number of tracked items"
         );
-        let (mut tracking_clients, mut prefixes) = (0, 0);
+        let mut tracking_clients = 0;
+        let mut prefixes = 0;
         for (connection, session) in clients.sessions() {
             let Some(tracking) = &session.tracking else { continue };
             let is_listed =

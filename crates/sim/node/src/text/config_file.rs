@@ -123,7 +123,8 @@ impl fmt::Debug for ConfigFile {
 
 impl Line {
     fn to_text(&self) -> String {
-        let (LineText { head, epoch, tail, .. }, state) = (&*self.text, link_state(self.is_connected));
+        let LineText { head, epoch, tail, .. } = &*self.text;
+        let state = link_state(self.is_connected);
         format!("{head} {} {} {epoch} {state}{tail}\n", self.ping_sent, self.pong_received)
     }
 

@@ -140,7 +140,8 @@ mod tests {
     #[test]
     fn steps_run_out_for_a_long_pattern_but_not_for_many_names() {
         let with_steps = |pattern| Glob { pattern, steps_left: Cell::new(Some(1_000)) };
-        let (name, long) = (vec![b'a'; 2_000], format!("*{}b", "a".repeat(500)));
+        let name = vec![b'a'; 2_000];
+        let long = format!("*{}b", "a".repeat(500));
         let ordinary = with_steps(b"*aaaa[b-z]*");
         assert!((0..100).all(|_| !ordinary.matches(&name)) && ordinary.check_limit().is_ok());
         let class = format!("*[{}]", "b".repeat(500));

@@ -122,7 +122,8 @@ fn only_command_handlers_take_the_hub_as_an_argument() {
 fn the_hub_and_the_parts_do_not_grow_without_limit() {
     let sources = files(&source());
     for (name, limit) in MAX_METHODS {
-        let (mut methods, mut is_inside) = (0, false);
+        let mut methods = 0;
+        let mut is_inside = false;
         for (_, line) in sources.iter().flat_map(|(_, text)| code(text)) {
             if line.starts_with("impl") || line.starts_with('}') {
                 is_inside = line.ends_with(&format!(" {name} {{"));
@@ -156,7 +157,8 @@ fn few_functions_take_six_or_more_arguments() {
 
 /// The number of arguments in a list, from the text after its opening parenthesis.
 fn count_arguments(list: &str) -> usize {
-    let (mut depth, mut commas) = (0, 0);
+    let mut depth = 0;
+    let mut commas = 0;
     for (at, letter) in list.char_indices() {
         match letter {
             ')' if depth == 0 => return commas + usize::from(!list[..at].trim_end().ends_with(',')),

@@ -31,7 +31,8 @@ pub(super) fn slots(first: u16, last: u16) -> SlotSet {
 #[test]
 fn gs_8_a_node_that_met_itself_takes_its_own_word_for_a_second_one() {
     let mut node = Bench::formed(0);
-    let (me, suspect) = (node.node.me(), node.member(1));
+    let me = node.node.me();
+    let suspect = node.member(1);
     while !node.node.observed().is_flagged(suspect, NodeFlags::PFAIL) {
         node.tick_after(100);
     }

@@ -53,14 +53,16 @@ fn replies_are_those_of_a_real_server() {
     let mut node = Bench::formed(0);
     let mut clients: BTreeMap<&str, ConnectionId> = BTreeMap::new();
     let mut lines = TRANSCRIPT.lines();
-    let (mut compared, mut differences) = (0, Vec::new());
+    let mut compared = 0;
+    let mut differences = Vec::new();
     while let Some((who, line)) = lines.next().and_then(|line| line.split_once("> ")) {
         let next = ConnectionId(clients.len() as u32 + 2);
         let client = *clients.entry(who).or_insert(next);
         if client == next {
             node.connect(next.0);
         }
-        let (command, expected) = (words(line), lines.next().expect("a reply"));
+        let command = words(line);
+        let expected = lines.next().expect("a reply");
         let reply = node.ask_command_as(client, Command::new(&command));
         let reply = without_descriptions(&Command::new(&command), reply);
         let reply = if line == "acl log" { first_fields(reply) } else { reply };
@@ -79,7 +81,9 @@ fn replies_are_those_of_a_real_server() {
 fn connections_end_with_their_user_and_with_its_right_to_listen() {
     let mut node = Bench::formed(0);
     node.ask("ACL SETUSER v on nopass allkeys allcommands &a* &b");
-    let (listener, waiting, plain) = (node.connect(2), node.connect(3), node.connect(4));
+    let listener = node.connect(2);
+    let waiting = node.connect(3);
+    let plain = node.connect(4);
     for client in [listener, waiting, plain] {
         node.ask_as(client, "AUTH v x");
     }

@@ -61,7 +61,8 @@ fn a_killed_client_is_gone_and_the_caller_is_answered_first() {
         };
         node.effects.iter().filter_map(close).collect()
     };
-    let (second, third) = (node.connect(2), node.connect(3));
+    let second = node.connect(2);
+    let third = node.connect(3);
     assert_eq!(node.ask("CLIENT KILL ID 2"), Reply::Integer(1));
     assert_eq!(closed(&node), [second]);
     assert_eq!(node.ask("CLIENT KILL ID 2"), Reply::Integer(0));

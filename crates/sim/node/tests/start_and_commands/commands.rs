@@ -39,7 +39,8 @@ fn cf_39_debug_needs_enable_debug_command() {
     {
         let mut node = lone_with(Settings { enable_debug_command: who, ..Settings::default() });
         for (host, is_allowed) in [([127, 0, 0, 1], near), ([10, 0, 0, 9], far)] {
-            let (connection, remote) = (ConnectionId(9), SocketAddr::new(host.into(), 40_001));
+            let connection = ConnectionId(9);
+            let remote = SocketAddr::new(host.into(), 40_001);
             node.input(Input::Client(connection, ClientInput::Opened { remote }));
             let mut say = |line: &str| node.ask_as(connection, line);
             let expected = if is_allowed { Reply::ok() } else { refused.clone() };

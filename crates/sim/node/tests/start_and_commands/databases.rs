@@ -62,7 +62,8 @@ fn dv_57_keys_expire_and_are_evicted_in_a_database_that_nobody_has_selected() {
 #[test]
 fn dv_57_watch_and_blocking_commands_see_only_their_database() {
     let mut node = member(0);
-    let (waiter, writer) = (node.connect(2), node.connect(3));
+    let waiter = node.connect(2);
+    let writer = node.connect(3);
     node.ask_as(waiter, "SELECT 1");
     assert_eq!(node.try_ask_as(waiter, "BLPOP b 0"), None);
     run(&mut node, &["SELECT 2", "WATCH b", "SELECT 0"]);

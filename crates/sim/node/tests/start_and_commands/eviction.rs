@@ -83,7 +83,8 @@ fn ev_3_more_samples_choose_better() {
         let mut node = master(&[("maxmemory-policy", "allkeys-lru"), ("maxmemory-samples", samples)]);
         average_gone(&left_of(&mut node, 50))
     };
-    let (few, all) = (average("1"), average("1000"));
+    let few = average("1");
+    let all = average("1000");
     assert!(all <= 26 && few > all + 10, "{few} {all}");
 }
 
@@ -170,7 +171,8 @@ fn ev_6_replicas_and_the_log_are_told_of_each_key_before_the_command_that_needs_
             })
             .collect();
         let text = String::from_utf8(bytes).expect("text");
-        let (gone, set) = (text.find(name), text.find("last"));
+        let gone = text.find(name);
+        let set = text.find("last");
         assert!(gone.is_some() && gone < set, "{text}");
     }
 }

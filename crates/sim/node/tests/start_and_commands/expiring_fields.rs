@@ -41,7 +41,8 @@ fn dv_82_payloads_of_each_family_are_read_and_written() {
         (Model::Redis74, Model::Valkey90, 1, table),
         (Model::Valkey90, Model::Redis8, 128, of_valkey),
     ] {
-        let (mut node, payload) = (master_as(version), bytes(hex));
+        let mut node = master_as(version);
+        let payload = bytes(hex);
         node.ask(&format!("CONFIG SET hash-max-listpack-entries {entries}"));
         assert_eq!(node.ask_command(Command::new([&b"RESTORE"[..], b"h", b"0", &payload])), Reply::ok());
         assert_eq!(told(&mut node, "HPEXPIRETIME h FIELDS 3 a b c"), "[-1 4102444800005 4102444800000]");

@@ -72,7 +72,8 @@ fn bt_7_keys_of_slots_that_are_not_the_nodes_own() {
     let owner = |number| node.node.observed().owner(Slot::new(number).expect("a slot"));
     let theirs = owner(15495).expect("the other one");
     let slot = Slot::new(15495).expect("a slot");
-    let (mark, cause) = (SlotMark::Importing, OpenCause::KeysFound);
+    let mark = SlotMark::Importing;
+    let cause = OpenCause::KeysFound;
     assert!(node.told(&Event::SlotOpened { slot, mark, other: theirs, cause }));
     assert_eq!(owner(7365), Some(node.node.me()), "the slot had no owner");
     assert_eq!(owner(3300), None, "what is imported already stays so");

@@ -20,13 +20,16 @@ const SKIPPED_LINES: [(&str, &str); 1] = [("[nocluster]>", "every node of this c
 
 #[test]
 fn replies_are_those_of_a_real_cluster() {
-    let (mut master, mut replica) = (Bench::formed(0), Bench::formed(5));
+    let mut master = Bench::formed(0);
+    let mut replica = Bench::formed(5);
     let mut lone = Bench::boot_at(22176, Settings::default(), None).expect("a new node");
     // ST-2: a master looks at the state for the first time two seconds after its start.
     lone.tick_after(100);
     lone.tick_after(2100);
     let mut lines = TRANSCRIPT.lines();
-    let (mut section, mut compared, mut skipped) = ("", 0, 0);
+    let mut section = "";
+    let mut compared = 0;
+    let mut skipped = 0;
     while let Some(line) = lines.next() {
         if let Some(title) = line.strip_prefix("## ") {
             section = title;

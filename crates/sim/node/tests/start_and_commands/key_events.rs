@@ -47,7 +47,8 @@ fn cm_34_events_are_those_of_a_real_server() {
     let subscriber = node.connect(2);
     node.try_ask_as(subscriber, "PSUBSCRIBE __key*");
     let mut lines = TRANSCRIPT.lines().peekable();
-    let (mut compared, mut differences) = (0, Vec::new());
+    let mut compared = 0;
+    let mut differences = Vec::new();
     while let Some(line) = lines.next() {
         let Some(command) = line.strip_prefix("> ") else {
             assert_eq!(line, "@sleep", "a command has taken all lines of its own");

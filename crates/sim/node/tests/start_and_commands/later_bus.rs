@@ -200,7 +200,8 @@ fn dv_22_a_replica_that_owns_a_slot_does_not_follow_an_empty_master_of_its_shard
             extensions: Some(Box::new(Extensions { shard, ..Extensions::default() })),
             ..Heartbeat::default()
         };
-        let (sender, config_epoch) = (node.member(0), Epoch(9));
+        let sender = node.member(0);
+        let config_epoch = Epoch(9);
         let header = Header { sender, config_epoch, extensions: true, ..plain_header(&node) };
         node.receive(0, Message { header, body: Body::Ping(heartbeat) });
         assert!(!node.effects.iter().any(|effect| matches!(effect, Effect::Exit(_))));

@@ -285,7 +285,8 @@ fn mg_5_mg_8_what_became_of_the_keys_is_told() {
     let mut node = with_keys();
     node.try_ask("MIGRATE 10.0.0.2 6379  0 500 KEYS {06S}a {06S}b {06S}c");
     answer(&mut node, &["OK", "OK", "-BUSYKEY"], Some((ExchangeStage::Read, true)));
-    let (stage, timed_out) = (MigrateStage::Read, true);
+    let stage = MigrateStage::Read;
+    let timed_out = true;
     assert!(node.told(&Event::KeysMigrated { slot, left: 1, stay: 2 }));
     assert!(node.told(&Event::MigrateFailed { slot, stage, timed_out, unsure: 1 }));
     node.try_ask("MIGRATE 10.0.0.2 6379 {06S}c 0 500 COPY");

@@ -76,9 +76,11 @@ fn info_and_histograms_tell_how_long_commands_took() {
 fn network_traffic_is_counted_in_bytes_of_the_protocol() {
     let mut node = master();
     node.ask("CONFIG RESETSTAT");
-    let (before, sent) = (node.info("total_net_input_bytes"), node.info("total_net_output_bytes"));
+    let before = node.info("total_net_input_bytes");
+    let sent = node.info("total_net_output_bytes");
     let number = |text: String| text.parse::<u64>().expect("a number");
-    let (before, sent) = (number(before), number(sent));
+    let before = number(before);
+    let sent = number(sent);
     node.ask("SET a 1");
     let input = number(node.info("total_net_input_bytes")) - before;
     // SET has 27 bytes, and `*2 $4 INFO $3 all` 23, which is asked twice.

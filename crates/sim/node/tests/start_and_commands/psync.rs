@@ -109,7 +109,8 @@ fn rp_12_a_master_that_says_nothing_for_repl_timeout_is_given_up() {
 fn rp_22_a_replica_that_acknowledges_nothing_for_repl_timeout_is_dropped() {
     let mut master = Bench::formed(0);
     master.ask("CONFIG SET repl-timeout 20");
-    let (replica, remote) = (ConnectionId(9), "127.0.0.1:40001".parse().expect("an address"));
+    let replica = ConnectionId(9);
+    let remote = "127.0.0.1:40001".parse().expect("an address");
     master.node.boot_with_synced_replica(replica, remote, 22175);
     let start_ms = master.now_ms;
     let dropped = |bench: &Bench| {

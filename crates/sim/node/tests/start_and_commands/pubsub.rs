@@ -49,7 +49,8 @@ fn a_resp2_subscriber_may_send_few_other_commands() {
 #[test]
 fn a_message_goes_to_channels_then_to_patterns_and_to_all_nodes() {
     let mut node = Bench::formed(0);
-    let (first, second) = (node.connect(2), node.connect(3));
+    let first = node.connect(2);
+    let second = node.connect(3);
     for command in ["SUBSCRIBE news", "PSUBSCRIBE n?ws n*"] {
         node.try_ask_as(first, command);
     }
@@ -113,7 +114,8 @@ fn listeners_of_a_slot_that_leaves_the_shard_are_told() {
     let mut node = Bench::formed(0);
     let listener = node.connect(2);
     node.try_ask_as(listener, "SSUBSCRIBE bar");
-    let (slot, other) = (node.ask("CLUSTER KEYSLOT bar"), super::support::IDS[1]);
+    let slot = node.ask("CLUSTER KEYSLOT bar");
+    let other = super::support::IDS[1];
     assert_eq!(node.ask(&format!("CLUSTER SETSLOT {slot} NODE {other}")), Reply::ok());
     let told: Vec<String> = node.replies_to(listener).iter().map(ToString::to_string).collect();
     assert_eq!(told, ["[sunsubscribe bar 0]"]);

@@ -63,13 +63,15 @@ fn without_measurements(reply: &str) -> String {
 /// Plays a recording in which each command is followed by lines `versions: reply | replication stream | keyspace events`.
 pub(super) fn assert_replies_stream_and_events(recording: &str, version: Model) {
     let mut node = master_as(version);
-    let (replica, subscriber) = (attach_replica(&mut node), node.connect(5));
+    let replica = attach_replica(&mut node);
+    let subscriber = node.connect(5);
     node.ask("CONFIG SET notify-keyspace-events EA repl-ping-replica-period 1000");
     if version >= Model::Valkey90 {
         node.ask("CONFIG SET lazyfree-lazy-expire yes");
     }
     node.ask_as(subscriber, "PSUBSCRIBE __keyevent*");
-    let (mut command, mut compared) = ("", 0);
+    let mut command = "";
+    let mut compared = 0;
     for line in recording.lines().filter(|line| !line.starts_with('#')) {
         let Some((versions, expected)) = line.strip_prefix("  ").and_then(|line| line.split_once(':')) else {
             command = line;

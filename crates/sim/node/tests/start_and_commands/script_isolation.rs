@@ -80,7 +80,8 @@ fn cm_32_a_clone_of_a_node_runs_scripts_as_the_original_does() {
         node.clone()
     }
     let script = "return {tostring({}), math.random(1e6), redis.call('incr', 'n')}";
-    let (mut original, mut fork) = (master(), master());
+    let mut original = master();
+    let mut fork = master();
     eval(&mut original, script);
     fork.node = is_a_value::<Node>(&original.node);
     // Enough calls for several collections, which come at different calls in the two.

@@ -134,7 +134,8 @@ fn cf_44_a_renamed_command_runs_after_a_pause() {
 
 #[test]
 fn cf_43_config_has_the_names_and_values_of_the_version() {
-    let (mut redis, mut valkey) = (master_as(Model::Redis74), master_as(Model::Valkey91));
+    let mut redis = master_as(Model::Redis74);
+    let mut valkey = master_as(Model::Valkey91);
     assert_eq!(valkey.ask("CONFIG SET primaryauth x io-threads 200"), Reply::ok());
     assert_eq!(
         valkey.ask("CONFIG GET masterauth"),

@@ -108,7 +108,8 @@ fn rb_7_writes_pause_until_the_replicas_have_everything_or_the_time_is_over() {
         node
     };
     let mut node = with_replica();
-    let (writer, reader) = (node.connect(11), node.connect(12));
+    let writer = node.connect(11);
+    let reader = node.connect(12);
     assert_eq!(node.try_ask_as(writer, "SET b 1"), None, "writes wait");
     assert_eq!(node.ask_as(reader, "GET b").to_string(), "(nil)");
     node.tick_after(9_900);
@@ -123,7 +124,8 @@ fn rb_7_writes_pause_until_the_replicas_have_everything_or_the_time_is_over() {
     assert!(has_ended(&node), "it has everything");
 
     let mut node = with_replica();
-    let (writer, operator) = (node.connect(11), node.connect(12));
+    let writer = node.connect(11);
+    let operator = node.connect(12);
     assert_eq!(node.try_ask_as(writer, "SET b 1"), None);
     assert_eq!(node.ask_as(operator, "SHUTDOWN ABORT"), Reply::ok());
     let failed = Reply::error("ERR Errors trying to SHUTDOWN. Check logs.");

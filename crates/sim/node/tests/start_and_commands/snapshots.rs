@@ -205,7 +205,8 @@ fn rb_4_a_master_goes_on_under_a_new_name_with_the_old_stream_as_its_past() {
     let mut before = Bench::formed(0);
     before.ask("SET b 1");
     before.ask("SET hello 1 PX 100");
-    let (id, offset) = (before.info("master_replid"), before.info("master_repl_offset"));
+    let id = before.info("master_replid");
+    let offset = before.info("master_repl_offset");
     let snapshot = snapshot_of(&mut before);
     let mut after = restart(0, snapshot.clone(), false);
     assert!(after.told(&Event::DataLoaded { from: DataSource::Snapshot, keys: 2, cut: 0 }));
@@ -230,7 +231,8 @@ fn rb_4_a_master_goes_on_under_a_new_name_with_the_old_stream_as_its_past() {
 #[test]
 fn rb_4_a_replica_is_where_it_was() {
     let mut before = Bench::formed(3);
-    let (id, offset) = (before.info("master_replid"), before.info("master_repl_offset"));
+    let id = before.info("master_replid");
+    let offset = before.info("master_repl_offset");
     let snapshot = snapshot_of(&mut before);
     let mut after = restart(3, snapshot, false);
     assert_eq!((after.info("master_replid"), after.info("master_repl_offset")), (id, offset));

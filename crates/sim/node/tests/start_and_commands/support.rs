@@ -113,7 +113,8 @@ impl Bench {
         config: Option<&str>,
         files: Files,
     ) -> Result<Bench, BootError> {
-        let (config, behaviour) = (config.map(Vec::from), Behaviour { version, ..Behaviour::default() });
+        let config = config.map(Vec::from);
+        let behaviour = Behaviour { version, ..Behaviour::default() };
         let boot = Boot { key_clock_ms: None, settings, port: 6379, cport: 16379, config, files, behaviour };
         Bench::build(Random(1), Registry::new(), |out| Node::boot(boot, out))
     }
@@ -168,7 +169,8 @@ impl Bench {
             replication_id: ReplicationId([7; 5]),
         };
         let formed = Formed { process, me: me.id, table: members.clone().into(), current_epoch: Epoch(6) };
-        let (me, master) = (me.id, me.master);
+        let master = me.master;
+        let me = me.id;
         let Ok(mut bench): Result<Bench, Infallible> =
             Bench::build(Random(2), registry, |out| Ok(Node::formed(formed, out)));
         for member in &members {
@@ -328,7 +330,8 @@ impl Bench {
     /// The disk answers what it was asked for, nodes.conf aside: well, or for this job not. Keeps all effects, and says
     /// which steps were asked for.
     pub(crate) fn serve_disk(&mut self, fails: Option<DiskJob>) -> Vec<DiskStep> {
-        let (mut all, mut steps) = (Vec::new(), Vec::new());
+        let mut all = Vec::new();
+        let mut steps = Vec::new();
         let mut effects = std::mem::take(&mut self.effects);
         while !effects.is_empty() {
             let asked: Vec<DiskRequest> = effects.iter().filter_map(request).collect();

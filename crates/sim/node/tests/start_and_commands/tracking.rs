@@ -7,7 +7,8 @@ use super::support::Bench;
 /// A node with a client that speaks RESP3, and one that changes keys.
 fn node() -> (Bench, ConnectionId, ConnectionId) {
     let mut node = Bench::formed(0);
-    let (reader, writer) = (node.connect(2), node.connect(3));
+    let reader = node.connect(2);
+    let writer = node.connect(3);
     node.ask_as(reader, "HELLO 3");
     (node, reader, writer)
 }

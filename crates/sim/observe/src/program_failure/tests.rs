@@ -107,8 +107,8 @@ not ok 1 - seats
 
 #[test]
 fn the_failures_of_go_are_found_in_both_orders() {
-    let (results, message) =
-        ("--- FAIL: TestA (0.00s)\n    --- FAIL: TestA/b (0.00s)\n", "    a_test.go:9: got 2\n");
+    let results = "--- FAIL: TestA (0.00s)\n    --- FAIL: TestA/b (0.00s)\n";
+    let message = "    a_test.go:9: got 2\n";
     for output in
         [format!("{results}    {message}FAIL"), format!("=== RUN   TestA/b\n{message}{results}FAIL")]
     {

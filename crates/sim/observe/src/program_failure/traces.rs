@@ -64,7 +64,8 @@ pub(super) fn place_at_start(text: &str) -> Option<String> {
     let text = with_slashes(text.trim_start().trim_start_matches("file://"));
     let is_drive = |at: usize| at <= "/C".len() && text[at..].starts_with(":/");
     let (colon, _) = text.match_indices(':').find(|(at, _)| !is_drive(*at))?;
-    let (file, rest) = (&text[..colon], &text[colon + 1..]);
+    let file = &text[..colon];
+    let rest = &text[colon + 1..];
     let number: u32 = rest.split([':', ')', ' ']).next()?.parse().ok()?;
     file.contains(['.', '/', '[']).then(|| format!("{file}:{number}"))
 }

@@ -119,7 +119,8 @@ impl Gossip {
     /// Appends those of at most `most` short entries that come with `true`. Which ones these are costs no branch.
     #[inline(always)]
     pub fn push_short(&mut self, most: usize, entries: impl Iterator<Item = (ShortEntry, bool)>) {
-        let (room, mut kept) = (self.room(most), 0);
+        let room = self.room(most);
+        let mut kept = 0;
         for (entry, is_kept) in entries {
             room[kept] = entry.0;
             kept += usize::from(is_kept);
@@ -130,7 +131,8 @@ impl Gossip {
 
     #[inline(always)]
     fn room(&mut self, words: usize) -> &mut [u32] {
-        let (begin, end) = (self.used as usize, self.used as usize + words);
+        let begin = self.used as usize;
+        let end = self.used as usize + words;
         if self.words.len() < end {
             self.grow(end);
         }

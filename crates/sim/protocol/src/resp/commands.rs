@@ -165,7 +165,8 @@ impl CommandDecoder {
                 return self.wait(limits);
             };
             within_limit(self.draft.size() + bytes.len(), limits)?;
-            let (word, behind) = (&bytes[..bytes.len() - 2], bytes.len());
+            let word = &bytes[..bytes.len() - 2];
+            let behind = bytes.len();
             self.missing -= 1;
             // The last word, often a long value, goes into the command without a copy in between.
             let command = match self.missing {
@@ -244,7 +245,10 @@ impl CommandDecoder {
 
 /// The usual case: the bytes begin with a whole, well-formed command far from all limits. Returns it and its length.
 fn complete_command(bytes: &[u8], limits: &CommandLimits) -> Option<(Command, usize)> {
-    let (count, mut rest) = short_headline(b'*', bytes).filter(|_| limits.authenticated)?;
+    let (count, mut rest) = short_headline(b'*', bytes)?;
+    if !limits.authenticated {
+        return None;
+    }
     let mut words = BorrowedWords::new();
     for _ in 0..count {
         let (length, word) = short_headline(b'$', rest)?;

@@ -9,7 +9,8 @@ use crate::command::{Command, CommandBuilder};
 /// # Errors
 /// A quote is open at the end, or something follows a closing one immediately.
 pub fn command_of_line(line: &[u8]) -> Result<Option<Command>, UnbalancedQuotes> {
-    let (mut command, mut splitter) = (CommandBuilder::default(), Splitter::new(line));
+    let mut command = CommandBuilder::default();
+    let mut splitter = Splitter::new(line);
     while splitter.find_word() {
         command.begin_word();
         splitter.read_word(|byte| command.push(byte))?;

@@ -42,7 +42,10 @@ pub(crate) fn number(digits: &[u8]) -> Option<i64> {
         [b'1'..=b'9', rest @ ..] => rest.iter().all(u8::is_ascii_digit),
         _ => false,
     };
-    let text = std::str::from_utf8(digits).ok().filter(|_| is_written_so)?;
+    let text = std::str::from_utf8(digits).ok()?;
+    if !is_written_so {
+        return None;
+    }
     text.parse().ok()
 }
 

@@ -15,7 +15,8 @@ const VERSIONS: [RespVersion; 2] = [RespVersion::Resp2, RespVersion::Resp3];
 
 /// The bytes behind `\r`, `\n`, `\t`, `\\` and `\x00`.
 fn unescaped(text: &str) -> Vec<u8> {
-    let (mut bytes, mut rest) = (Vec::new(), text.as_bytes());
+    let mut bytes = Vec::new();
+    let mut rest = text.as_bytes();
     while let [first, behind @ ..] = rest {
         let (byte, behind) = match (first, behind) {
             (b'\\', [b'x', high, low, behind @ ..]) => {
@@ -39,7 +40,8 @@ fn unescaped(text: &str) -> Vec<u8> {
 
 /// All commands in the bytes, and how it ends. They come in pieces of this size.
 fn commands(bytes: &[u8], limits: &CommandLimits, piece: usize) -> (Vec<Command>, Result<(), ProtocolError>) {
-    let (mut decoder, mut commands) = (CommandDecoder::default(), Vec::new());
+    let mut decoder = CommandDecoder::default();
+    let mut commands = Vec::new();
     for piece in bytes.chunks(piece) {
         decoder.feed(piece);
         loop {
@@ -55,7 +57,8 @@ fn commands(bytes: &[u8], limits: &CommandLimits, piece: usize) -> (Vec<Command>
 
 /// All replies in the bytes, and how it ends. They come in pieces of this size.
 fn replies(bytes: &[u8], piece: usize) -> (Vec<Reply>, Result<(), ReplyError>) {
-    let (mut decoder, mut replies) = (ReplyDecoder::default(), Vec::new());
+    let mut decoder = ReplyDecoder::default();
+    let mut replies = Vec::new();
     for piece in bytes.chunks(piece) {
         decoder.feed(piece);
         loop {
@@ -85,7 +88,8 @@ fn answered(commands: &[Command], end: Result<(), ProtocolError>) -> Vec<u8> {
 
 #[test]
 fn a_real_server_reads_the_same_commands_and_refuses_with_the_same_words() {
-    let (mut limits, mut compared) = (CommandLimits::default(), 0);
+    let mut limits = CommandLimits::default();
+    let mut compared = 0;
     let mut lines = COMMANDS.lines();
     while let Some(line) = lines.next() {
         limits.authenticated &= !line.contains("requirepass");
@@ -109,7 +113,8 @@ fn a_real_server_reads_the_same_commands_and_refuses_with_the_same_words() {
 
 #[test]
 fn replies_of_a_real_server_are_read_and_written_again_to_the_byte() {
-    let (mut lines, mut compared) = (REPLIES.lines().peekable(), 0);
+    let mut lines = REPLIES.lines().peekable();
+    let mut compared = 0;
     while let Some(line) = lines.next() {
         let Some(command) = line.strip_prefix("> ") else { continue };
         let [old, new] = VERSIONS.map(|version| {

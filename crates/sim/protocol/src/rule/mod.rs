@@ -123,7 +123,8 @@ mod tests {
 
     #[test]
     fn a_set_holds_what_was_put_into_it() {
-        let (first, last) = (Rule::ALL[0].rule, Rule::ALL[Rule::ALL.len() - 1].rule);
+        let first = Rule::ALL[0].rule;
+        let last = Rule::ALL[Rule::ALL.len() - 1].rule;
         let set: RuleSet = [last, first, last].into_iter().collect();
         assert_eq!(set.iter().collect::<Vec<_>>(), [first, last]);
         assert!(!set.contains(Rule::ALL[1].rule) && RuleSet::NONE.is_empty() && !set.is_empty());

@@ -281,7 +281,8 @@ fn buffer_limits(limits: &Directive, values: &[String], settings: &mut Settings)
 /// # Errors
 /// The number of the first line that Redis refuses, and why.
 pub fn read(text: &str) -> Result<Settings, (u32, LineError)> {
-    let (mut reader, mut settings) = (ConfigReader::default(), Settings::default());
+    let mut reader = ConfigReader::default();
+    let mut settings = Settings::default();
     for line in lines(text) {
         let meaning = reader.split(line.text).and_then(|words| reader.take(&words, &mut settings));
         meaning.map_err(|error| (line.number, error))?;

@@ -161,7 +161,8 @@ impl Version {
         let numbers = rest.trim_start_matches(['-', '_', ' ', ':']).split('.');
         let numbers: Vec<u32> = numbers.map(|number| number.parse().ok()).collect::<Option<_>>()?;
         let ([major, minor] | [major, minor, _]) = numbers[..] else { return None };
-        let (series, version) = ((major, minor), Version::of_release(family, (major, minor)));
+        let series = (major, minor);
+        let version = Version::of_release(family, (major, minor));
         let is_known =
             parse_series(version.numbers().0) == series || OTHER_SERIES.contains(&(family, series));
         (is_known && Version::typed(&text).is_none()).then_some(version)
@@ -249,7 +250,8 @@ impl VersionSet {
 
     /// A version and the later versions of its family.
     const fn since(first: Model) -> VersionSet {
-        let (mut bits, mut index) = (0, first as usize);
+        let mut bits = 0;
+        let mut index = first as usize;
         while index < Model::ALL.len() && Model::ALL[index].0.family() as u8 == first.family() as u8 {
             bits |= 1 << index;
             index += 1;

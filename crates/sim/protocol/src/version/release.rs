@@ -213,7 +213,8 @@ impl fmt::Display for Releases {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let span = |other: Releases| {
             let own = self.without(other);
-            let (first, last) = (own.iter().next()?, own.iter().next_back()?);
+            let first = own.iter().next()?;
+            let last = own.iter().next_back()?;
             let number = |release: Release| format!("{}.{}", release.series().0, release.series().1);
             let end = match Releases::since(last) == Releases::only(last) {
                 true => " and later".to_owned(),

@@ -78,7 +78,8 @@ fn take(reader: &mut ConfigReader, settings: &mut Settings, line: &str) -> Resul
 fn against_real_servers_names_and_defaults_are_equal() {
     let mut score = Score::default();
     for program in programs() {
-        let (release, mut server) = (program.release, program.start("").expect("it starts"));
+        let release = program.release;
+        let mut server = program.start("").expect("it starts");
         let shown: BTreeSet<String> = server.get("*").into_iter().map(|(name, _)| name).collect();
         let mut names: BTreeSet<&str> = all_names().collect();
         names.extend(shown.iter().map(String::as_str));
@@ -102,7 +103,8 @@ fn against_real_servers_the_output_of_config_get_is_read_as_a_file() {
         let mut pairs = program.start("").expect("it starts").get("*");
         // The real server does not take `replicaof ""` either.
         pairs.retain(|(name, _)| !["replicaof", "slaveof"].contains(&name.as_str()));
-        let (mut reader, mut settings) = (ConfigReader::new(Releases::only(release)), Settings::default());
+        let mut reader = ConfigReader::new(Releases::only(release));
+        let mut settings = Settings::default();
         for (name, value) in &pairs {
             let line = format!("{name} \"{value}\"");
             let taken = take(&mut reader, &mut settings, &line).map(|_| settings.get(name));
@@ -117,7 +119,8 @@ fn against_real_servers_the_output_of_config_get_is_read_as_a_file() {
 fn against_real_servers_config_set_takes_and_refuses_the_same_values() {
     let mut score = Score::default();
     for program in programs() {
-        let (release, mut server) = (program.release, program.start("").expect("it starts"));
+        let release = program.release;
+        let mut server = program.start("").expect("it starts");
         let mut settings = Settings::of_release(release);
         for name in all_names().filter(|name| !NOT_COMPARED.contains(name)) {
             let is_changeable = Settings::directive_in(release, name).is_some();
@@ -186,7 +189,8 @@ fn compare_file(program: &Program, lines: &[String], score: &mut Score) -> usize
     let release = program.release;
     let refusal = program.first_refusal(lines);
     let count = refusal.as_ref().map_or(lines.len(), |(index, _)| index + 1);
-    let (mut reader, mut settings) = (ConfigReader::new(Releases::only(release)), Settings::default());
+    let mut reader = ConfigReader::new(Releases::only(release));
+    let mut settings = Settings::default();
     for (index, line) in lines[..count].iter().enumerate() {
         let real = refusal.clone().filter(|(refused, _)| *refused == index).map(|(_, reason)| reason);
         let ours = match take(&mut reader, &mut settings, line) {

@@ -61,7 +61,8 @@ impl Program {
 
     /// The command that runs the server in a new folder with this redis.conf.
     fn command(&self, config: &str) -> (process::Command, Folder) {
-        let (mut command, folder) = (process::Command::new(&self.path), Folder::create());
+        let mut command = process::Command::new(&self.path);
+        let folder = Folder::create();
         let file = folder.0.join("redis.conf");
         fs::write(&file, config).expect("a temporary file");
         command.arg(file).current_dir(&folder.0);
@@ -90,7 +91,8 @@ impl Server {
         let mut bytes = Vec::new();
         Command::new(words).write_resp(&mut bytes);
         self.socket.write_all(&bytes).ok()?;
-        let (mut decoder, mut buffer) = (ReplyDecoder::default(), [0; 4096]);
+        let mut decoder = ReplyDecoder::default();
+        let mut buffer = [0; 4096];
         loop {
             let count = self.socket.read(&mut buffer).ok().filter(|count| *count > 0)?;
             decoder.feed(&buffer[..count]);

@@ -103,7 +103,8 @@ fn longest(all: &[Downtime], most: usize, run: &Summary) -> Vec<String> {
     shown.shared_sort_by_key(|downtime| downtime.from_ns);
     let digits = second_digits(run);
     let line = |downtime: &&Downtime| {
-        let (length, from) = (rounded(downtime.length_ns()), stamp(downtime.from_ns, digits));
+        let length = rounded(downtime.length_ns());
+        let from = stamp(downtime.from_ns, digits);
         let so_far = if downtime.has_ended { "" } else { " so far" };
         format!("{length}{so_far} from {from}: {}", causes(downtime, run))
     };
@@ -163,7 +164,8 @@ fn cause(shards: &[&ShardDowntime], end_ns: u64, run: &Summary) -> String {
         (false, true) => format!(" until {} took over", named(&successors, &run.names)),
         (false, false) => format!(", and {} took over a part", named(&successors, &run.names)),
     };
-    let (mut of_all, mut of_others) = (String::new(), String::new());
+    let mut of_all = String::new();
+    let mut of_others = String::new();
     for (cause, nodes) in later_causes(shards, end_ns) {
         let did = past_tense(cause, nodes.len());
         match nodes == masters {

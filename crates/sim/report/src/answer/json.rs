@@ -14,9 +14,11 @@ use crate::time::millis_json;
 /// The figures of a run and the lines that show them. A figure that was not measured is `null`.
 pub fn to_json(run: &Summary) -> Value {
     let impact = Impact::of(run);
-    let (requests, has_clients) = (impact.requests, !run.names.clients.is_empty());
+    let requests = impact.requests;
+    let has_clients = !run.names.clients.is_empty();
     let are_losses_known = has_clients && impact.why_losses_are_unknown.is_none();
-    let (lost, evicted) = (impact.lost_keys(), impact.evicted_keys());
+    let lost = impact.lost_keys();
+    let evicted = impact.evicted_keys();
     let row =
         |row: &AnswerRow| json!({ "label": row.label, "lines": row.lines, "fine": row.style == Style::Good });
     let operation = |it: &FailedOperation| json!({ "id": it.entry, "at_ms": millis(it.at_ns), "text": crate::failed_operations::in_words(it, run) });

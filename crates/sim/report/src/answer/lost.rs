@@ -27,7 +27,8 @@ pub fn keys_in_words(KeyCount { keys, bytes, .. }: KeyCount) -> String {
 /// With at most one decimal, in the units of a scenario: `579.5MB`.
 pub(crate) fn size_in_words(bytes: u64) -> String {
     let power = (bytes.max(1).ilog10() / 3).min(4);
-    let (unit, name) = (1000_u128.pow(power), ["B", "kB", "MB", "GB", "TB"][power as usize]);
+    let unit = 1000_u128.pow(power);
+    let name = ["B", "kB", "MB", "GB", "TB"][power as usize];
     match (u128::from(bytes) * 10 + unit / 2) / unit {
         tenths if tenths % 10 == 0 => format!("{}{name}", tenths / 10),
         tenths => format!("{}.{}{name}", tenths / 10, tenths % 10),
@@ -70,7 +71,8 @@ fn data_losses(run: &Summary) -> Vec<String> {
     let mut losses: Vec<&DataLoss> = Impact::of(run).data_losses.iter().collect();
     losses.shared_sort_by_key(|loss| Reverse(loss.count.keys));
     let line = |loss: &&DataLoss| {
-        let (master, at) = (run.names.place(loss.master), stamp(loss.at_ns, second_digits(run)));
+        let master = run.names.place(loss.master);
+        let at = stamp(loss.at_ns, second_digits(run));
         let fate = match loss.is_unserved {
             true => format!("last seen on {master}, and no node or disk has a usable copy"),
             false => format!("missing on the master {master} at {at}"),

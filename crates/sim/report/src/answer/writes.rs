@@ -19,7 +19,8 @@ use crate::time::{rounded, second_digits, stamp};
 pub(super) fn row(run: &Summary) -> Option<AnswerRow> {
     let impact = Impact::of(run);
     let (down_ns, total_ns) = impact.down_ns().zip(impact.without_writes_ns())?;
-    let (of_reads, of_writes) = (by_cause(&impact.downtimes), by_cause(&impact.write_downtimes));
+    let of_reads = by_cause(&impact.downtimes);
+    let of_writes = by_cause(&impact.write_downtimes);
     let mut causes: Vec<_> =
         of_writes.iter().map(|(cause, phases)| (covered_ns(phases), cause, phases)).collect();
     causes.retain(|(ns, cause, _)| *ns > of_reads.get(cause).map_or(0, |phases| covered_ns(phases)));
@@ -38,7 +39,8 @@ pub(super) fn row(run: &Summary) -> Option<AnswerRow> {
     let lines = causes.into_iter().map(|(ns, cause, phases)| {
         let masters = distinct(&mut phases.iter().map(|phase| phase.master));
         let slots = slots_or_all(&slots_of(&mut phases.iter().map(|phase| phase.slots)));
-        let (who, did) = (named(&masters, &run.names), past_tense(*cause, masters.len()));
+        let who = named(&masters, &run.names);
+        let did = past_tense(*cause, masters.len());
         format!("{}, first at {}: {who} ({slots}) {did}", rounded(ns), time(phases[0].ns.start))
     });
     Some(
@@ -61,7 +63,8 @@ fn by_cause(downtimes: &[Downtime]) -> LiteMap<DownCause, Vec<DownPhase<'_>>> {
 
 /// The time in at least one of these phases, which are in order of time.
 fn covered_ns(phases: &[DownPhase<'_>]) -> u64 {
-    let (mut total_ns, mut end_ns) = (0, 0);
+    let mut total_ns = 0;
+    let mut end_ns = 0;
     for phase in phases {
         total_ns += phase.ns.end.saturating_sub(phase.ns.start.max(end_ns));
         end_ns = end_ns.max(phase.ns.end);

@@ -86,7 +86,8 @@ impl<'a> Past<'a> {
         teller: impl Fn(&Event) -> Option<NodeIx>,
         is_before: impl Fn(&Event) -> bool,
     ) -> Vec<usize> {
-        let (mut found, mut told) = (Vec::new(), Vec::new());
+        let mut found = Vec::new();
+        let mut told = Vec::new();
         for (index, record) in self.run.records[..self.effect].iter().enumerate().rev() {
             if record.place != self.effect().place {
                 continue;

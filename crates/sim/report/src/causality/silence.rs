@@ -32,7 +32,9 @@ impl<'a> Silence<'a> {
         host: &str,
         period: RangeInclusive<u64>,
     ) -> Option<Silence<'a>> {
-        let (name, from_ns, until_ns) = (run.names.place(place), *period.start(), *period.end());
+        let name = run.names.place(place);
+        let from_ns = *period.start();
+        let until_ns = *period.end();
         let stopped = |at_ns| down(run, place, at_ns).map(|stop| Silence::Stopped(place, stop));
         let fault = |harm, period| {
             Execution::active(run, period, &|it| it.kind.harm() == Some(harm) && it.separates(&name, host))
@@ -56,8 +58,8 @@ impl<'a> Silence<'a> {
             return None;
         };
         let timeout_ms = run.states.at(observer, at_ns).map_or(0, |state| state.node_timeout_ms);
-        let (place, period) =
-            (run.place_of(subject)?, at_ns.saturating_sub(timeout_ms.saturating_mul(1_000_000))..=at_ns);
+        let place = run.place_of(subject)?;
+        let period = at_ns.saturating_sub(timeout_ms.saturating_mul(1_000_000))..=at_ns;
         let is_clock = |it: Execution<'_>| it.kind == ActionKind::Clock && it.hits(observer);
         Silence::of(run, place, &run.names.place(observer), period.clone())
             .or_else(|| Execution::new_address(run, place, at_ns).map(Silence::Entry))
@@ -82,7 +84,8 @@ impl<'a> Silence<'a> {
             Silence::Entry(entry) => return Some(entry.record),
             Silence::Blocked(blocks) => blocks,
         };
-        let (place, from_ns) = (blocks.places[0], blocks.from_ns);
+        let place = blocks.places[0];
+        let from_ns = blocks.from_ns;
         let fault =
             |kind| Execution::active(run, from_ns..=blocks.until_ns, &|it| it.kind == kind && it.hits(place));
         let entry = match blocks.cause {

@@ -13,7 +13,9 @@ pub(crate) fn refusals(run: RecordedRun<'_>, started: usize, until: usize) -> Ve
     let is_asker = |candidate: rcsim_protocol::NodeIx| {
         asker.is_some() && run.names.nodes.get(candidate.index()).is_some_and(|(_, place)| *place == asker)
     };
-    let (mut refused, mut voteless, mut granted) = (Vec::new(), Vec::new(), false);
+    let mut refused = Vec::new();
+    let mut voteless = Vec::new();
+    let mut granted = false;
     for (index, Record { event, .. }) in run.records[..until].iter().enumerate().skip(started) {
         match event {
             Event::VoteDenied { candidate, why } if is_asker(*candidate) => match why {

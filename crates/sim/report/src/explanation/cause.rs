@@ -103,7 +103,8 @@ impl Cause {
     /// The clauses that `told` lacks, which are added to it, without the entries with these fault numbers. `None` if
     /// nothing is left.
     pub(super) fn tell(&self, told: &mut Cause, bystanders: &[u32]) -> Option<String> {
-        let (mut text, mut has_gap) = (String::new(), false);
+        let mut text = String::new();
+        let mut has_gap = false;
         for clause in &self.clauses {
             let is_skipped = clause.entry.is_some_and(|it| bystanders.contains(&it))
                 || told.clauses.iter().any(|it| it.text == clause.text);

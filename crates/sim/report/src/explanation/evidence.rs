@@ -45,7 +45,8 @@ pub(super) fn of(run: RecordedRun<'_>, finding: &Finding) -> FindingEvidence {
         FindingKind::Expectation => "S10",
         _ => &finding.id,
     };
-    let (evidence, mut remarks) = (JudgedFacts::of(run.summary).evidence(id), Vec::new());
+    let evidence = JudgedFacts::of(run.summary).evidence(id);
+    let mut remarks = Vec::new();
     let mut records: BTreeSet<usize> = match evidence {
         Some(Evidence::Moment(kinds)) => at_the_moment(run, finding, before, kinds).into_iter().gather(),
         Some(Evidence::Last(groups)) if finding.places.is_empty() => {
@@ -160,7 +161,8 @@ fn last(run: RecordedRun<'_>, before: usize, place: Option<Place>, kinds: &[Even
     let is_end =
         |record: &Record| matches!(record.event, Event::Crashed | Event::PoweredOff | Event::Exited { .. });
     let is_first = |index: usize| {
-        let (earlier, here) = (&run.records[..index], run.records[index].place);
+        let earlier = &run.records[..index];
+        let here = run.records[index].place;
         !earlier.iter().any(|record| record.place == here && is_end(record))
     };
     let found = run.records[..before].iter().rposition(|record| {

@@ -75,7 +75,8 @@ impl<'a> LossGroup<'a> {
     fn summary(self, losses: &[&Loss]) -> Vec<String> {
         let LossGroup { run, first, last } = self;
         let by = first.acknowledged_by.map_or("an unknown node".to_owned(), |place| run.names.place(place));
-        let (from, to) = (run.time(first.acknowledged_ns), run.time(last.acknowledged_ns));
+        let from = run.time(first.acknowledged_ns);
+        let to = run.time(last.acknowledged_ns);
         let mut remarks = vec![match losses.len() as u64 {
             1 => format!("{by} acknowledged 1 lost write at {from}: {}", described(last, run.summary)),
             count => format!(
@@ -100,7 +101,8 @@ impl<'a> LossGroup<'a> {
 
     fn explain(self, evidence: &mut LossEvidence) {
         use LossCause as C;
-        let (run, owner) = (self.run, self.last.owner);
+        let run = self.run;
+        let owner = self.last.owner;
         let acker = self.last.acknowledged_by.unwrap_or(owner);
         match self.last.cause {
             C::ReplicationWindow
@@ -157,8 +159,8 @@ impl<'a> LossGroup<'a> {
         let Some(promotion) = self.promotion(acker) else { return };
         evidence.records.push(promotion);
         let record = &run.records[promotion];
-        let (winner, at) =
-            (record.place.map(|place| run.names.place(place)).unwrap_or_default(), run.time(record.at_ns));
+        let winner = record.place.map(|place| run.names.place(place)).unwrap_or_default();
+        let at = run.time(record.at_ns);
         let by = run.names.place(acker);
         let offsets = run.states.offsets(record).map(|offsets| {
             match offsets.old_master.filter(|old| *old >= offsets.own) {
@@ -191,7 +193,8 @@ impl<'a> LossGroup<'a> {
 
     /// The acknowledging node becomes a replica, and replaces its data with that of the new master.
     fn demotion(self, acker: Place) -> Vec<usize> {
-        let (run, start) = (self.run, self.afterwards().start);
+        let run = self.run;
+        let start = self.afterwards().start;
         let is_demotion = |event: &Event| matches!(event, Event::Reconfigured { was_master: true, .. });
         let Some(demoted) = run.first_at(acker, start..run.records.len(), is_demotion) else {
             return Vec::new();
@@ -221,7 +224,8 @@ impl<'a> LossGroup<'a> {
 
     /// The end of a process after the writes, its next start, and the full syncs that spread its data.
     fn restart(self, place: Place) -> Vec<usize> {
-        let (run, afterwards) = (self.run, self.afterwards());
+        let run = self.run;
+        let afterwards = self.afterwards();
         let ends = |event: &Event| matches!(event, Event::Crashed | Event::PoweredOff | Event::Exited { .. });
         let Some(ended) = run.first_at(place, afterwards.clone(), ends) else { return Vec::new() };
         let starts = |event: &Event| {
@@ -235,7 +239,9 @@ impl<'a> LossGroup<'a> {
 
     /// The last events of each kind at a place that concern the slot of the last write.
     fn slot_history(self, place: Place) -> Vec<usize> {
-        let (run, slot, end) = (self.run, self.slot(), self.afterwards().end);
+        let run = self.run;
+        let slot = self.slot();
+        let end = self.afterwards().end;
         let concerns = |event: &Event| match event {
             Event::SlotOpened { slot: it, .. }
             | Event::SlotClosed { slot: it, .. }

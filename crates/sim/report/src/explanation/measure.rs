@@ -242,7 +242,8 @@ impl Measure {
 }
 
 fn time_down(downtimes: &[Downtime], slots: &SlotSet, period: &Range<u64>) -> u64 {
-    let (mut total_ns, mut counted_ns) = (0, period.start);
+    let mut total_ns = 0;
+    let mut counted_ns = period.start;
     for downtime in downtimes.iter().filter(|it| it.from_ns <= period.end) {
         let is_meant =
             |it: &&ShardDowntime| it.from_ns <= period.end && !it.slots.intersection(slots).is_empty();

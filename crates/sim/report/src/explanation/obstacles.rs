@@ -77,7 +77,9 @@ impl<'a> Obstacles<'a> {
         let mut obstacles = Obstacles::of(run, &replicas, until_ns);
         for place in places.iter().filter(|place| !masters.contains(&Some(**place))) {
             let has_slots = run.states.at(*place, until_ns).is_some_and(|state| state.has_slots);
-            if let Some(end) = down(run, *place, until_ns).filter(|_| has_slots) {
+            if let Some(end) = down(run, *place, until_ns)
+                && has_slots
+            {
                 obstacles.add(Replica::new(run, *place, 0, until_ns), Obstacle::NoReplica, [end]);
             }
         }
@@ -132,7 +134,8 @@ impl<'a> Obstacles<'a> {
             Replica::new(run, replica, from_ns, from_ns + (until_ns - from_ns) / 4 * quarters)
                 .examine(&mut all);
         }
-        let (mut kinds, mut cause) = (Vec::new(), None);
+        let mut kinds = Vec::new();
+        let mut cause = None;
         for (replica, obstacle) in &all.found {
             let kind = std::mem::discriminant(obstacle);
             if !kinds.contains(&kind)
@@ -205,7 +208,8 @@ impl<'a> Replica<'a> {
 
     fn examine(self, found: &mut Obstacles<'a>) {
         let run = self.run;
-        let (role, stopped) = (role_of(run, self.place, self.end), down(run, self.place, self.until_ns));
+        let role = role_of(run, self.place, self.end);
+        let stopped = down(run, self.place, self.until_ns);
         let is_recent = |record: usize| run.records[record].at_ns >= self.from_ns;
         let attempt = Attempt::last(run, self.place, self.end).filter(|it| it.closed.is_none_or(is_recent));
         let rival = rival::last_promotion(self).filter(|it| is_recent(*it));
@@ -287,7 +291,9 @@ impl<'a> Replica<'a> {
         found.cite(self, interruption.as_slice());
         let due_ns =
             rival::candidacy(run, scheduled, self.end).map(|candidacy| candidacy.due_ns.unsigned_abs());
-        if let Some(due_ns) = due_ns.filter(|_| interruption.is_none()) {
+        if let Some(due_ns) = due_ns
+            && interruption.is_none()
+        {
             found.add(self, Obstacle::NotDue { due_ns }, []);
         }
     }
@@ -305,7 +311,8 @@ impl<'a> Replica<'a> {
             _ => return,
         };
         found.add(self, Obstacle::NotCaughtUp { master, has_paused: paused.is_some(), offset }, paused);
-        let (end, at_ns) = (attempt.end(self.end), attempt.end_ns(self));
+        let end = attempt.end(self.end);
+        let at_ns = attempt.end_ns(self);
         found.cite(self, down(run, there, at_ns).as_slice());
         found.records.extend(fault_between(run, end, &[self.place, there], at_ns));
     }

@@ -19,7 +19,8 @@ pub(super) fn evidence(run: RecordedRun<'_>, application: &Application, at_ns: u
         run.losses.iter().filter(|it| it.client == *client && it.noticed_ns <= at_ns),
         None,
     );
-    let (mut records, mut remarks) = (lost.records, lost.remarks);
+    let mut records = lost.records;
+    let mut remarks = lost.remarks;
     let failures = run.client_failures.iter().filter(|it| it.client == *client && it.first_ns <= at_ns);
     let failures = Vec::from_iter(failures);
     for failure in &failures[failures.len().saturating_sub(FAILURES_NAMED)..] {

@@ -49,7 +49,8 @@ pub(crate) fn excerpt(run: &Summary, most: usize, has_output: bool) -> Vec<(Opti
     let focus = rows.iter().position(|row| is_same(row.request(), worst));
     let focus =
         focus.or_else(|| rows.iter().rposition(Row::is_fault)).unwrap_or(rows.len().saturating_sub(1));
-    let (mut lines, mut next) = (Vec::new(), None);
+    let mut lines = Vec::new();
+    let mut next = None;
     let line = |row: &Row<'_>| (Some(row.at_ns), in_line(&row.text(run)).into_owned());
     for index in chosen(&ranks(&rows, focus), focus, most) {
         match &rows[next.unwrap_or(index)..index] {
@@ -89,9 +90,11 @@ fn contents<'a>(requests: &'a RunRequests<'a>, has_output: bool) -> Vec<(u64, Co
 
 /// Folds a row into an equal one just before it, and a troubled request into the first of its kind since the last fault.
 fn folded<'a>(contents: Vec<(u64, Content<'a>)>, worst: Option<ShownRequest<'_>>) -> Vec<Row<'a>> {
-    let (mut rows, mut firsts) = (Vec::<Row<'a>>::new(), BTreeMap::new());
+    let mut rows = Vec::<Row<'a>>::new();
+    let mut firsts = BTreeMap::new();
     for (at_ns, content) in contents {
-        let (new, last) = (rows.len(), rows.last().map(|row| &row.content));
+        let new = rows.len();
+        let last = rows.last().map(|row| &row.content);
         let index = match (&content, last) {
             (Content::Fault(_), _) => {
                 firsts.clear();

@@ -70,7 +70,8 @@ fn value(reply: &Reply, secrets: &Secrets) -> String {
 
 /// The reply to CONFIG GET may be inside that to EXEC, so it is known by its items.
 fn list(items: &mut dyn Iterator<Item = &Reply>, secrets: &Secrets) -> String {
-    let (mut shown, mut is_password) = (Vec::new(), false);
+    let mut shown = Vec::new();
+    let mut is_password = false;
     for item in items {
         shown.push(if is_password { MASK.to_owned() } else { value(item, secrets) });
         is_password = matches!(item, Reply::Bulk(name) if names_password(name));

@@ -26,7 +26,8 @@ pub(super) fn later(event: &Event, names: &Names) -> Sentence {
             "it is shutting down",
         ),
         Event::SlotMigration { mark, other, count, first, stage, .. } => {
-            let (slots, other) = (slots_from(*count, *first), names.node(*other));
+            let slots = slots_from(*count, *first);
+            let other = names.node(*other);
             let interest = if *mark == SlotMark::Migrating || *stage == SlotMigrationStage::Succeeded {
                 Interest::Story
             } else {

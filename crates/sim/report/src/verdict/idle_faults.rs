@@ -233,7 +233,8 @@ fn missing_request(run: &Summary, fault: &FaultLedger) -> Option<(String, &'stat
         ..=1 => format!("no request matched `{awaited}` while it waited"),
         _ => format!("fewer than {nth} requests matched `{awaited}` while it waited"),
     };
-    let (requests, mut kinds) = (RunRequests::of(run), BTreeMap::new());
+    let requests = RunRequests::of(run);
+    let mut kinds = BTreeMap::new();
     for request in requests.all() {
         if let Some((name, key)) = request.name_and_key() {
             kinds.entry((request.is_handshake(), name)).or_insert((key, 0)).1 += 1;
@@ -345,7 +346,8 @@ fn network_fault(run: &Summary, fault: &FaultLedger, start: Option<usize>) -> (S
         );
     }
     let powerless = sides.iter().find_map(|side| {
-        let (places, start) = (places(run, side), start?);
+        let places = places(run, side);
+        let start = start?;
         let is_down = |place: &Place| matches!(process_at(run, *place, start), Process::Down | Process::Off);
         (places.len() == side.len() && !places.is_empty() && places.iter().all(is_down)).then_some(places)
     });

@@ -33,7 +33,8 @@ impl Membership {
         if !run.ending.has_served {
             return Membership::default();
         }
-        let (alone, forgotten) = (alone(run), forgotten(run));
+        let alone = alone(run);
+        let forgotten = forgotten(run);
         let forgotten: Vec<Place> = forgotten.into_iter().filter(|place| !alone.contains(place)).collect();
         let without_replica = without_replica(run, &alone, &forgotten);
         Membership { alone, forgotten, without_replica, unlinked: unlinked(run) }

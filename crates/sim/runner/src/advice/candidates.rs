@@ -30,7 +30,8 @@ pub(super) fn for_losses(run: &Summary, scenario: &Scenario) -> Vec<Candidate> {
 
     let has = |causes: &[LossCause]| run.losses.iter().any(|loss| causes.contains(&loss.cause));
     let has_event = |kind: EventKind| run.coverage.contains_key(kind.name());
-    let (settings, has_lost_data) = (common_settings(scenario), !Impact::of(run).data_losses.is_empty());
+    let settings = common_settings(scenario);
+    let has_lost_data = !Impact::of(run).data_losses.is_empty();
     let is_by_restart = has_lost_data || has(&[EmptySuccessor, FullResync, NoCopyLeft, OldSnapshot]);
     let has_bad_successor =
         has(&[StaleSuccessor, ForeignSuccessor]) || (has_lost_data && has_event(EventKind::Promoted));

@@ -100,8 +100,8 @@ impl DiskFault {
     }
 
     pub(super) fn at(self, node: &str) -> Action {
-        let (writes_stall, full) =
-            (matches!(self, DiskFault::StalledWrites), matches!(self, DiskFault::Full));
+        let writes_stall = matches!(self, DiskFault::StalledWrites);
+        let full = matches!(self, DiskFault::Full);
         let fsync = if let DiskFault::Fsync(fault) = self { Some(fault) } else { None };
         Action::Disk { node: host(node), fsync, writes_stall, full, length: None }
     }
@@ -166,7 +166,8 @@ impl LinkFault {
 
     pub(super) fn between_targets(self, between: (Target, Target)) -> Action {
         let LinkFault { latency, loss, drop, refuse, reset, only, count, one_way } = self;
-        let (bandwidth, length) = (None, None);
+        let bandwidth = None;
+        let length = None;
         if only.is_empty() && count.is_none() {
             return Action::Network {
                 between,

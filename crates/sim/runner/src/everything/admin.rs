@@ -29,7 +29,8 @@ pub(super) const TIDY: &[(usize, Order)] = &[
 
 /// Fills in the placeholders of a line: `$node` is any node, and `$slot` and `$key` belong to a busy slot.
 fn filled(script: &mut Script<'_, '_>, line: &str) -> String {
-    let (node, slot) = (script.any_node(), script.dice.pick(&[0, 0, 1]));
+    let node = script.any_node();
+    let slot = script.dice.pick(&[0, 0, 1]);
     line.replace("$node", &node)
         .replace("$slot", &script.setup.busy.number(slot).to_string())
         .replace("$key", &script.setup.busy.key(slot, "admin"))
@@ -114,8 +115,8 @@ pub(super) fn configure(script: &mut Script<'_, '_>) {
 }
 
 fn announce_own_address(script: &mut Script<'_, '_>) {
-    let (node, name) =
-        (script.any_node(), script.dice.pick(&["cluster-announce-ip", "cluster-announce-client-ipv4"]));
+    let node = script.any_node();
+    let name = script.dice.pick(&["cluster-announce-ip", "cluster-announce-client-ipv4"]);
     set_for_a_while(script, &node, name, &format!("ip-of:{node}"));
 }
 
@@ -156,7 +157,8 @@ pub(super) fn disturb_connections(script: &mut Script<'_, '_>) {
 
 /// A shutdown may wait for replicas, so the node may still be up when it is to restart. The repair starts it then.
 pub(super) fn shut_down(script: &mut Script<'_, '_>) {
-    let (node, away_ms) = (script.any_node(), script.dice.on_log_scale(50, 3000));
+    let node = script.any_node();
+    let away_ms = script.dice.on_log_scale(50, 3000);
     let lines = [
         "SHUTDOWN",
         "SHUTDOWN",
@@ -188,7 +190,8 @@ pub(super) fn replicate(script: &mut Script<'_, '_>) {
 }
 
 fn open_slot(script: &mut Script<'_, '_>) {
-    let (slot, other) = (script.setup.busy.number(script.dice.pick(&[0, 0, 1])), script.master());
+    let slot = script.setup.busy.number(script.dice.pick(&[0, 0, 1]));
+    let other = script.master();
     let (node, state) = match script.dice.between(0, 3) {
         0 | 1 => (script.setup.busy.master(), format!("MIGRATING id-of:{other}")),
         2 => (other, format!("IMPORTING id-of:{}", script.any_node())),
@@ -255,7 +258,8 @@ pub(super) fn write_keys(script: &mut Script<'_, '_>) {
             write_ballast(script, count);
         }
         2 => {
-            let (name, version) = (script.dice.pick(&["one", "two"]), script.entry_count());
+            let name = script.dice.pick(&["one", "two"]);
+            let version = script.entry_count();
             let code = format!(
                 "#!lua name={name}\nredis.register_function('{name}', function() return {version} end)"
             );
@@ -278,7 +282,8 @@ pub(super) fn write_keys(script: &mut Script<'_, '_>) {
                 "WAITAOF 0 1 300",
                 "WAITAOF 1 1 1200",
             ]);
-            let (node, key) = (script.member(), script.setup.busy.key(0, "awaited"));
+            let node = script.member();
+            let key = script.setup.busy.key(0, "awaited");
             script.shell(&format!("printf 'INCR {key}\\n{wait}\\n' | timeout 2 redis-cli -h {node}"));
         }
     }
@@ -292,7 +297,8 @@ pub(super) fn write_ballast(script: &mut Script<'_, '_>, count: u64) {
     let source = "for key = 1, ARGV[1] do local parts = {} for part = 1, 25 do \
                   parts[part] = redis.sha1hex(ARGV[2] .. key .. '.' .. part) end \
                   redis.call('SET', KEYS[1] .. key, table.concat(parts)) end";
-    let (key, salt) = (script.setup.busy.key(0, "ballast"), script.entry_count().to_string());
+    let key = script.setup.busy.key(0, "ballast");
+    let salt = script.entry_count().to_string();
     script.add(command(
         host(&script.setup.busy.master()),
         &["EVAL", source, "1", &key, &count.to_string(), &salt],
@@ -313,7 +319,8 @@ pub(super) fn write_and_delete(script: &mut Script<'_, '_>, master: &str, bytes:
 /// Makes snapshots larger than the buffers of a connection, so that a master has to wait for its replica.
 pub(super) fn inflate_snapshots(script: &mut Script<'_, '_>) {
     set_for_a_while(script, "all", "rdbcompression", "no");
-    let (master, key) = (script.setup.busy.master(), script.setup.busy.key(0, "huge"));
+    let master = script.setup.busy.master();
+    let key = script.setup.busy.key(0, "huge");
     script.command(&master, &format!("SETRANGE {key} 5000000 x"));
     script.repair_with(command(host(&master), &["UNLINK", &key]));
 }
@@ -348,7 +355,8 @@ pub(super) fn assign_slots(script: &mut Script<'_, '_>) {
         "CLUSTER ADDSLOTSRANGE $slot $slot",
         "CLUSTER FLUSHSLOTS",
     ];
-    let (node, line) = (recipient(script), script.dice.pick(&lines));
+    let node = recipient(script);
+    let line = script.dice.pick(&lines);
     let needs_master =
         line.starts_with("CLUSTER ADDSLOTS") && script.setup.steering.avoids("replica-with-slot");
     let node = match node.as_str() {

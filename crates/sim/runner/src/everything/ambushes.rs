@@ -72,7 +72,8 @@ fn set(
     mut aim: MessageAim,
     patience_ms: u64,
 ) {
-    let (mut fault, mut sequel) = (LinkFault::delay(1).only(&[traffic]), None);
+    let mut fault = LinkFault::delay(1).only(&[traffic]);
+    let mut sequel = None;
     match (script.dice.between(0, 7), traffic) {
         (0 | 1, _) => fault = LinkFault::delay(script.dice.on_log_scale(50, 7000)).only(&[traffic]),
         (2, Bus(kind)) => fault = LinkFault::discard(kind, None),

@@ -48,8 +48,8 @@ impl AtomicMove {
     }
 
     fn start(&self, script: &mut Script<'_, '_>) {
-        let ([first, last], target) =
-            ([self.first, self.last].map(|it| script.setup.busy.number(it)), &self.target);
+        let [first, last] = [self.first, self.last].map(|it| script.setup.busy.number(it));
+        let target = &self.target;
         let mut ranges = match last - first {
             0 | 1 => format!("{first} {last}"),
             _ => format!("{first} {first} {last} {last}"),
@@ -57,8 +57,8 @@ impl AtomicMove {
         let takes_many = script.setup.has_binaries() && !script.setup.steering.avoids("many-ranges");
         if takes_many && script.roles.busy_shards[self.first] == 0 && script.dice.one_in(3) {
             // Requests mostly take different slots, because an earlier one may have moved its own.
-            let (count, skipped) =
-                (script.dice.on_log_scale(1, 60), 120 * (script.entry_count() as u64 % 20));
+            let count = script.dice.on_log_scale(1, 60);
+            let skipped = 120 * (script.entry_count() as u64 % 20);
             for slot in
                 script.setup.busy.idle_slots_of_owner().skip(skipped as usize).step_by(2).take(count as usize)
             {
@@ -79,7 +79,8 @@ impl AtomicMove {
 
     /// Something goes wrong at one end of the migration.
     fn disturb(&self, script: &mut Script<'_, '_>) {
-        let (end, length_ms) = (script.dice.pick(&[&self.source, &self.target]), script.length_ms());
+        let end = script.dice.pick(&[&self.source, &self.target]);
+        let length_ms = script.length_ms();
         let replica = format!("one-of:replicas-of:{end}");
         match script.dice.between(0, if script.setup.replicas > 0 { 11 } else { 7 }) {
             0 | 1 => {
@@ -125,7 +126,8 @@ pub(super) fn planned(script: &mut Script<'_, '_>) {
 
 /// A migration over a slow link, with up to three mishaps during its few round trips.
 pub(super) fn disturbed(script: &mut Script<'_, '_>) {
-    let (planned, latency_ms) = (AtomicMove::draw(script), script.dice.on_log_scale(10, 500));
+    let planned = AtomicMove::draw(script);
+    let latency_ms = script.dice.on_log_scale(10, 500);
     // The snapshot then exceeds the pipe from the forked child, which is still writing when something goes wrong.
     if script.setup.has_binaries() && script.dice.one_in(4) {
         admin::write_ballast(script, 100);
@@ -155,7 +157,8 @@ mod tests {
     #[test]
     fn with_valkey_binaries_only_a_replica_of_the_source_gets_a_takeover() {
         let disturb: fn(&mut Script<'_, '_>) = |script| {
-            let (source, target) = ("n1".to_owned(), "n2".to_owned());
+            let source = "n1".to_owned();
+            let target = "n2".to_owned();
             AtomicMove { first: 0, last: 0, source, target, target_shard: 1 }.disturb(script);
         };
         for (version, release, expected) in [

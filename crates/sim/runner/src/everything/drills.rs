@@ -150,7 +150,8 @@ const SETTINGS: &[(&str, &[&str])] = &[
 /// Adapts a drawn cluster to the drills.
 pub(super) fn adapt(scenario: &mut Scenario, dice: &mut Dice<'_>) {
     for (name, values) in SETTINGS {
-        let (settings, value) = (&mut scenario.cluster.settings, dice.pick(values).to_owned());
+        let settings = &mut scenario.cluster.settings;
+        let value = dice.pick(values).to_owned();
         match settings.iter_mut().find(|(other, _)| other == name) {
             Some(setting) => setting.1 = value,
             None => settings.push(((*name).to_owned(), value)),

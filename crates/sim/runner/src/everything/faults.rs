@@ -28,7 +28,8 @@ pub(super) fn pause(script: &mut Script<'_, '_>) {
 }
 
 fn interrupt(script: &mut Script<'_, '_>, action: Interruption) {
-    let (victim, length_ms) = (script.victim(), script.length_ms());
+    let victim = script.victim();
+    let length_ms = script.length_ms();
     script.add_for(action(host(&victim)), length_ms);
 }
 
@@ -42,14 +43,15 @@ pub(super) fn quick_restart(script: &mut Script<'_, '_>) {
 
 /// A node never comes back.
 pub(super) fn death(script: &mut Script<'_, '_>) {
-    let (action, victim) =
-        (script.dice.pick::<Interruption>(&[Action::Crash, Action::PowerOff]), script.victim());
+    let action = script.dice.pick::<Interruption>(&[Action::Crash, Action::PowerOff]);
+    let victim = script.victim();
     script.add(action(host(&victim)));
 }
 
 /// A node of a shard without spare replicas never comes back, so that its partner is left alone.
 pub(super) fn orphaning(script: &mut Script<'_, '_>) {
-    let (shard, position) = (script.shard_other_than(0), script.dice.between(0, script.setup.replicas));
+    let shard = script.shard_other_than(0);
+    let position = script.dice.between(0, script.setup.replicas);
     script.add(Action::Crash(host(&script.setup.name(shard, position))));
     // A spare replica waits five seconds after the FAIL (RM-6).
     script.wait(2 * script.setup.timeout_ms + 5000);
@@ -57,10 +59,12 @@ pub(super) fn orphaning(script: &mut Script<'_, '_>) {
 
 /// A node comes back at another address, with an empty disk, or as another version.
 pub(super) fn replacement(script: &mut Script<'_, '_>) {
-    let (node, length_ms) = (script.member(), script.length_ms());
+    let node = script.member();
+    let length_ms = script.length_ms();
     script.add(Action::Crash(host(&node)));
     script.wait(length_ms);
-    let (who, disk) = (host(&node), DiskContents::Kept);
+    let who = host(&node);
+    let disk = DiskContents::Kept;
     let restart = match script.dice.between(0, 2) {
         _ if !script.setup.versions.is_empty() => Action::Upgrade {
             who,
@@ -76,7 +80,8 @@ pub(super) fn replacement(script: &mut Script<'_, '_>) {
 
 /// One node is cut off from all others.
 pub(super) fn isolation(script: &mut Script<'_, '_>) {
-    let (victim, length_ms) = (script.victim(), script.length_ms());
+    let victim = script.victim();
+    let length_ms = script.length_ms();
     script.add_for(isolate(&victim), length_ms);
 }
 
@@ -95,13 +100,15 @@ pub(super) fn split(script: &mut Script<'_, '_>) {
 
 /// Packets vanish in one direction.
 pub(super) fn cut(script: &mut Script<'_, '_>) {
-    let ([from, to], length_ms) = (link(script), script.length_ms());
+    let [from, to] = link(script);
+    let length_ms = script.length_ms();
     script.add_for(actions::cut(&from, &to), length_ms);
 }
 
 /// Messages arrive so late that they are stale.
 pub(super) fn late_messages(script: &mut Script<'_, '_>) {
-    let ([one, other], length_ms) = (link(script), script.length_ms());
+    let [one, other] = link(script);
+    let length_ms = script.length_ms();
     let latency_ms = script.dice.on_log_scale(100, 6 * script.setup.timeout_ms + 4000);
     let mut fault = LinkFault::delay(latency_ms).one_way();
     if script.dice.one_in(2) {
@@ -118,7 +125,8 @@ pub(super) fn late_messages(script: &mut Script<'_, '_>) {
 
 /// A link loses packets, refuses connections, or is reset.
 pub(super) fn bad_link(script: &mut Script<'_, '_>) {
-    let ([one, other], length_ms) = (link(script), script.length_ms());
+    let [one, other] = link(script);
+    let length_ms = script.length_ms();
     let fault = match script.dice.between(0, 2) {
         0 => LinkFault::lose(script.dice.between(1, 40) as u32),
         1 => LinkFault::reset(),
@@ -132,7 +140,8 @@ fn link(script: &mut Script<'_, '_>) -> [String; 2] {
     let (one, other) = match script.dice.between(0, 2) {
         0 => (script.victim(), "*".to_owned()),
         1 if script.setup.replicas > 0 => {
-            let (shard, position) = (script.shard(), script.dice.between(1, script.setup.replicas));
+            let shard = script.shard();
+            let position = script.dice.between(1, script.setup.replicas);
             (script.setup.name(shard, 0), script.setup.name(shard, position))
         }
         _ => {
@@ -145,7 +154,8 @@ fn link(script: &mut Script<'_, '_>) -> [String; 2] {
 }
 
 pub(super) fn clock(script: &mut Script<'_, '_>) {
-    let (node, length_ms) = (script.victim(), script.length_ms());
+    let node = script.victim();
+    let length_ms = script.length_ms();
     let back = script.dice.pick(&[false, false, true]);
     let (jump, drift) = match script.dice.one_in(4) {
         true => (None, Some(Ppm(script.dice.on_log_scale(1000, 200_000) as i32 * if back { -1 } else { 1 }))),
@@ -159,7 +169,8 @@ pub(super) fn clock(script: &mut Script<'_, '_>) {
 }
 
 pub(super) fn disk(script: &mut Script<'_, '_>) {
-    let (node, length_ms) = (script.victim(), script.length_ms());
+    let node = script.victim();
+    let length_ms = script.length_ms();
     let slow = DiskFault::slow_fsync(script.dice.on_log_scale(20, 3000));
     let [stall, fail] = [FsyncFault::Stall, FsyncFault::Fail].map(DiskFault::Fsync);
     let fault = script.dice.pick(&[slow, stall, fail, DiskFault::StalledWrites, DiskFault::Full]);
@@ -167,7 +178,8 @@ pub(super) fn disk(script: &mut Script<'_, '_>) {
 }
 
 pub(super) fn slow_loop(script: &mut Script<'_, '_>) {
-    let (node, length_ms) = (script.victim(), script.length_ms());
+    let node = script.victim();
+    let length_ms = script.length_ms();
     let each_loop_ms = script.dice.on_log_scale(2, script.setup.timeout_ms / 2);
     script.add_for(actions::slow_loop(&node, each_loop_ms), length_ms);
 }

@@ -57,7 +57,8 @@ pub(super) fn failover_after_restart(script: &mut Script<'_, '_>) {
 }
 
 pub(super) fn forced_failover(script: &mut Script<'_, '_>) {
-    let (replica, option) = (present_replica(script), script.dice.pick(&["FORCE", "FORCE", "TAKEOVER"]));
+    let replica = present_replica(script);
+    let option = script.dice.pick(&["FORCE", "FORCE", "TAKEOVER"]);
     script.command(&replica, &format!("CLUSTER FAILOVER {option}"));
 }
 
@@ -78,7 +79,8 @@ pub(super) fn bump_epochs(script: &mut Script<'_, '_>) {
 }
 
 pub(super) fn change_master(script: &mut Script<'_, '_>) {
-    let (replica, master) = (script.replica(), script.master());
+    let replica = script.replica();
+    let master = script.master();
     script.command(&replica, &format!("CLUSTER REPLICATE id-of:{master}"));
 }
 
@@ -100,7 +102,8 @@ pub(super) fn add_node(script: &mut Script<'_, '_>) {
     let (from, to) = if script.dice.one_in(2) { (&member, &node) } else { (&node, &member) };
     script.command(from, &format!("CLUSTER MEET ip-of:{to} port-of:{to}"));
     if script.dice.one_in(2) {
-        let (master, delay_ms) = (script.master(), script.dice.between(500, 3000));
+        let master = script.master();
+        let delay_ms = script.dice.between(500, 3000);
         script.wait(delay_ms);
         script.command(&node, &format!("CLUSTER REPLICATE id-of:{master}"));
     }
@@ -113,8 +116,8 @@ pub(super) fn add_first_replicas(script: &mut Script<'_, '_>) {
         script.command(node, "CLUSTER MEET ip-of:n1 port-of:n1");
     }
     script.wait(4000);
-    let (last_before_death, other_shard) =
-        (script.dice.pick(&["e1", "e1", "e2"]), script.shard_other_than(0));
+    let last_before_death = script.dice.pick(&["e1", "e1", "e2"]);
+    let other_shard = script.shard_other_than(0);
     for node in &nodes {
         let shard = if node == "e1" || script.dice.one_in(5) { 0 } else { other_shard };
         script.command(node, &format!("CLUSTER REPLICATE id-of:{}", script.master_of(shard)));
@@ -151,7 +154,8 @@ pub(super) fn write_files(script: &mut Script<'_, '_>) {
 }
 
 pub(super) fn drop_connections(script: &mut Script<'_, '_>) {
-    let (node, kind) = (script.victim(), script.dice.pick(&["replica", "master", "normal"]));
+    let node = script.victim();
+    let kind = script.dice.pick(&["replica", "master", "normal"]);
     script.command(&node, &format!("CLIENT KILL TYPE {kind}"));
 }
 
@@ -189,8 +193,10 @@ pub(super) fn rollout(script: &mut Script<'_, '_>) {
 
 /// A client that knows nothing about slots writes to some node.
 pub(super) fn careless_write(script: &mut Script<'_, '_>) {
-    let (node, number) = (script.victim(), script.dice.between(0, 9));
-    let (busy, other) = (script.setup.busy.key(0, "careless"), format!("careless:{number}"));
+    let node = script.victim();
+    let number = script.dice.between(0, 9);
+    let busy = script.setup.busy.key(0, "careless");
+    let other = format!("careless:{number}");
     let lines = [format!("SET {other} 1"), format!("SET {busy} 1"), format!("MSET {busy} 1 {other} 1")];
     let line = script.dice.pick(&lines);
     script.command(&node, &line);

@@ -10,7 +10,8 @@ use super::script::Script;
 
 /// A replica misses the last writes of its master, which then dies.
 pub(super) fn lagging_replica(script: &mut Script<'_, '_>) {
-    let (master, replica) = (script.setup.busy.master(), script.busy_replica());
+    let master = script.setup.busy.master();
+    let replica = script.busy_replica();
     script.add_for(cut(&master, &replica), 50);
     write(script, &master, "late");
     script.wait(40);
@@ -20,7 +21,8 @@ pub(super) fn lagging_replica(script: &mut Script<'_, '_>) {
 
 /// The votes of a forced failover are so late that they arrive during the replica's next attempt.
 pub(super) fn late_votes(script: &mut Script<'_, '_>) {
-    let (replica, retry_ms) = (script.busy_replica(), (4 * script.setup.timeout_ms).max(4000));
+    let replica = script.busy_replica();
+    let retry_ms = (4 * script.setup.timeout_ms).max(4000);
     let latency_ms = retry_ms + script.dice.between(0, retry_ms / 2);
     delay_election(script, &replica, latency_ms);
     script.command(&replica, "CLUSTER FAILOVER FORCE");
@@ -31,7 +33,8 @@ pub(super) fn late_votes(script: &mut Script<'_, '_>) {
 
 /// A voter freezes during an election, and continues during the next one.
 pub(super) fn frozen_voter(script: &mut Script<'_, '_>) {
-    let (replica, shard) = (script.busy_replica(), script.shard_other_than(0));
+    let replica = script.busy_replica();
+    let shard = script.shard_other_than(0);
     let voter = script.master_of(shard);
     script.add(Action::Crash(host(&script.setup.busy.master())));
     script.add(pause(host(&voter)));
@@ -45,7 +48,8 @@ pub(super) fn frozen_voter(script: &mut Script<'_, '_>) {
 
 /// Masters take new config epochs shortly before or during a slow election.
 pub(super) fn contested_epoch(script: &mut Script<'_, '_>) {
-    let (replica, latency_ms) = (script.busy_replica(), script.dice.between(300, 2000));
+    let replica = script.busy_replica();
+    let latency_ms = script.dice.between(300, 2000);
     delay_election(script, &replica, latency_ms);
     let mut commands = [(replica.as_str(), "CLUSTER FAILOVER FORCE"), ("masters", "CLUSTER BUMPEPOCH")];
     commands.rotate_left(script.dice.between(0, 1) as usize);
@@ -64,7 +68,8 @@ fn delay_election(script: &mut Script<'_, '_>, replica: &str, latency_ms: u64) {
 
 /// A replica replaces its dead master, and dies right after its promotion. Then one of the two comes back.
 pub(super) fn doomed_successor(script: &mut Script<'_, '_>) {
-    let (master, replica) = (script.master_of(0), script.busy_replica());
+    let master = script.master_of(0);
+    let replica = script.busy_replica();
     script.add(Action::Crash(host(&master)));
     script.command(&replica, "CLUSTER FAILOVER FORCE");
     script.start_at_event("promoted");
@@ -93,7 +98,8 @@ pub(super) fn unheard_failover(script: &mut Script<'_, '_>) {
 
 /// A master that is cut off takes writes, and so does its successor.
 pub(super) fn split_brain(script: &mut Script<'_, '_>) {
-    let (master, replica) = (script.master_of(0), script.busy_replica());
+    let master = script.master_of(0);
+    let replica = script.busy_replica();
     let length_ms = script.dice.between(1000, 3000);
     let nodes = (1..=script.setup.members()).map(|number| format!("n{number}"));
     let others: Vec<String> = nodes.filter(|node| *node != master).collect();
@@ -111,8 +117,10 @@ pub(super) fn split_brain(script: &mut Script<'_, '_>) {
 pub(super) fn unheard_slot_move(script: &mut Script<'_, '_>) {
     let source_shard = script.roles.busy_shards[0];
     let target_shard = script.shard_other_than(source_shard);
-    let (source, target) = (script.master_of(source_shard), script.master_of(target_shard));
-    let (witness, latency_ms) = (script.peer_of(&target), script.dice.on_log_scale(500, 4000));
+    let source = script.master_of(source_shard);
+    let target = script.master_of(target_shard);
+    let witness = script.peer_of(&target);
+    let latency_ms = script.dice.on_log_scale(500, 4000);
     script.add_for(LinkFault::delay(latency_ms).one_way().between(&target, &witness), latency_ms);
     hand_over_without_keys(script, 0, &source, &target);
     let delay_ms = script.dice.between(20, latency_ms);
@@ -123,9 +131,11 @@ pub(super) fn unheard_slot_move(script: &mut Script<'_, '_>) {
 
 /// A replica hears nothing while its master gives a slot away, and then asks for votes with its outdated claim.
 pub(super) fn stale_candidate(script: &mut Script<'_, '_>) {
-    let (replica, slot, shard) =
-        (script.busy_replica(), script.dice.pick(&[0, 1]), script.shard_other_than(0));
-    let (source, target) = (script.master_of(0), script.master_of(shard));
+    let replica = script.busy_replica();
+    let slot = script.dice.pick(&[0, 1]);
+    let shard = script.shard_other_than(0);
+    let source = script.master_of(0);
+    let target = script.master_of(shard);
     let length_ms = script.dice.between(400, 2 * script.setup.timeout_ms);
     script.add_for(cut("*", &replica), length_ms);
     hand_over_without_keys(script, slot, &source, &target);
@@ -146,8 +156,8 @@ fn hand_over_without_keys(script: &mut Script<'_, '_>, slot: usize, source: &str
 
 /// A node dies while it saves nodes.conf to a slow disk.
 pub(super) fn interrupted_save(script: &mut Script<'_, '_>) {
-    let (node, stall) =
-        (script.member(), script.dice.pick(&[DiskFault::StalledWrites, DiskFault::Fsync(FsyncFault::Stall)]));
+    let node = script.member();
+    let stall = script.dice.pick(&[DiskFault::StalledWrites, DiskFault::Fsync(FsyncFault::Stall)]);
     let stall_ms = script.dice.between(20, 200);
     script.add_for(stall.at(&node), stall_ms);
     script.command(&node, "CLUSTER SAVECONFIG");
@@ -158,7 +168,8 @@ pub(super) fn interrupted_save(script: &mut Script<'_, '_>) {
 
 /// The disk of the busy master is full for a while; then the master restarts, and loads what it has written.
 pub(super) fn restart_after_full_disk(script: &mut Script<'_, '_>) {
-    let (master, length_ms) = (script.setup.busy.master(), script.dice.on_log_scale(100, 1000));
+    let master = script.setup.busy.master();
+    let length_ms = script.dice.on_log_scale(100, 1000);
     script.add_for(DiskFault::Full.at(&master), length_ms);
     let delay_ms = length_ms + script.dice.between(1000, 5000);
     script.wait(delay_ms);

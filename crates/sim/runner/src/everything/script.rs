@@ -99,7 +99,8 @@ impl<'a, 'd> Script<'a, 'd> {
     /// Adds a fault that begins when the last one ends. The next entry does not wait for it.
     pub(super) fn add_at_end_of_last(&mut self, action: Action, length_ms: u64) {
         let last = self.last_id.as_ref().expect("a fault has been added");
-        let (id, when) = (format!("{last}-sequel"), after_all(vec![format!("{END_OF}{last}")]));
+        let id = format!("{last}-sequel");
+        let when = after_all(vec![format!("{END_OF}{last}")]);
         self.push_for(Entry { id, when, action, must_fire: false }, length_ms);
         self.end_ms += length_ms;
     }

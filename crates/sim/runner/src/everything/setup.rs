@@ -250,7 +250,8 @@ impl Setup {
             && dice.one_in(self.theme.uneven_rarity)
         {
             let from = dice.between(0, 2 * (self.masters - 1)).div_ceil(2);
-            let (replica, to) = (self.name(from, self.replicas), u64::from(from == 0));
+            let replica = self.name(from, self.replicas);
+            let to = u64::from(from == 0);
             match to {
                 0 => self.busy_replicas.push(replica.clone()),
                 _ => _ = self.busy_replicas.pop(),
@@ -304,7 +305,8 @@ impl Setup {
             node.replica_of = Some(master.clone());
         }
         if self.is_irregular() && dice.one_in(5) {
-            let (node, back) = (dice.between(0, self.members() - 1), dice.pick(&[false, false, true]));
+            let node = dice.between(0, self.members() - 1);
+            let back = dice.pick(&[false, false, true]);
             nodes[node as usize].clock.offset = Shift { back, by: ms(dice.on_log_scale(4000, 600_000)) };
         }
         nodes.extend((1..=self.extra).map(|it| plain(format!("e{it}"))));

@@ -113,7 +113,8 @@ pub(super) fn troubled_syncs(script: &mut Script<'_, '_>) {
             script.start_when(event(name, None, None), 1500);
         }
         if script.dice.one_in(2) {
-            let (gap_ms, count) = (script.dice.on_log_scale(2, 100), script.dice.between(1, keys));
+            let gap_ms = script.dice.on_log_scale(2, 100);
+            let count = script.dice.between(1, keys);
             script.wait(gap_ms);
             admin::write_ballast(script, count);
         }

@@ -12,7 +12,8 @@ pub(super) fn make_slip(script: &mut Script<'_, '_>, first_entry: usize) {
     if commands.is_empty() {
         return;
     }
-    let (one, other) = (script.dice.pick(&commands), script.dice.pick(&commands));
+    let one = script.dice.pick(&commands);
+    let other = script.dice.pick(&commands);
     let action = script.action_mut(one).clone();
     match script.dice.between(0, 3) {
         0 if one != other => *script.action_mut(one) = std::mem::replace(script.action_mut(other), action),

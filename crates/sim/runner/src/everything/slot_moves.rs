@@ -27,7 +27,8 @@ impl Move {
 
     /// The commands of the move, each with its node. The keys move in two halves.
     fn steps(&self, setup: &Setup) -> [(&str, String); 6] {
-        let (slot, Move { source, target, .. }) = (setup.busy.number(self.slot), self);
+        let slot = setup.busy.number(self.slot);
+        let Move { source, target, .. } = self;
         let keys: Vec<String> = (0..setup.keys).map(|key| setup.busy.key(self.slot, key)).collect();
         // The two spaces enclose the empty key name that KEYS requires.
         let migrate = |keys: &[String]| {

@@ -130,7 +130,8 @@ fn an_audit_waits_for_manual_failovers_to_time_out_only_if_the_plan_has_one() {
                 continue;
             };
             assert!(theme.sequence == Sequence::Orderly, "{} could get random commands", theme.name);
-            let (wait, audit) = (&plan.timeline[index - 1], &plan.timeline[index]);
+            let wait = &plan.timeline[index - 1];
+            let audit = &plan.timeline[index];
             let waits = matches!(&wait.when, When::Following { after, .. } if after.as_millis() >= 5000);
             let fails_over = commands(&plan).iter().any(|(_, line)| line.contains(" FAILOVER"));
             assert_eq!(waits, fails_over, "seed {seed} of {}", theme.name);
@@ -172,8 +173,8 @@ fn a_reset_hits_one_connection_after_the_skipped_messages_and_ends_its_fault() {
 
 #[test]
 fn a_killed_child_fails_its_save_or_its_sync_and_the_server_lives_on() {
-    let (write, kill) =
-        (command("1s", "n1", "SET a 1"), r#"{ "at": "2100ms", "crash": "n1", "child": true }"#);
+    let write = command("1s", "n1", "SET a 1");
+    let kill = r#"{ "at": "2100ms", "crash": "n1", "child": true }"#;
     let saving = run(&format!("{write}, {}, {kill}", command("2s", "n1", "BGSAVE")));
     assert_eq!((seconds_of(&saving, "rdb-save-failed"), seconds_of(&saving, "crashed")), (vec![2], vec![]));
 

@@ -59,7 +59,9 @@ mod tests {
 
     #[test]
     fn only_a_plan_that_may_reuse_the_snapshot_of_a_dual_channel_sync_loses_its_preamble() {
-        let (dual, aof, swap) = ((DUAL_CHANNEL, "yes"), ("appendonly", "yes"), (DISKLESS_LOAD, "swapdb"));
+        let dual = (DUAL_CHANNEL, "yes");
+        let aof = ("appendonly", "yes");
+        let swap = (DISKLESS_LOAD, "swapdb");
         for (release, settings, line, is_avoided) in [
             (Release::Valkey91, vec![dual, aof], "PING", true),
             (Release::Valkey91, vec![dual], "CONFIG SET appendonly yes", true),

@@ -36,8 +36,8 @@ pub(super) fn judge(end: &RunEnd<'_>, all: &mut ExpectationResults) {
         let Some(ProgramSpec { terminal, exit: Some(wanted), prints, .. }) = entry.program() else {
             continue;
         };
-        let (runs, application) =
-            (runs_of(entry, end), end.applications.iter().find(|it| it.name == terminal));
+        let runs = runs_of(entry, end);
+        let application = end.applications.iter().find(|it| it.name == terminal);
         let mut add = |text: String, result| match result {
             Ok(seen) => all.add_held(text, seen),
             Err(failure) => add_failure(entry, application, text, failure, all),
@@ -60,7 +60,8 @@ pub(super) fn judge(end: &RunEnd<'_>, all: &mut ExpectationResults) {
         };
         let is_output_complete = result.is_ok();
         add(format!("{terminal} exits with {wanted}"), result.map(str::to_owned));
-        let (output, mut from) = (runs.iter().map(|run| run.standard_output()).collect::<String>(), 0);
+        let output = runs.iter().map(|run| run.standard_output()).collect::<String>();
+        let mut from = 0;
         for text in prints.iter().filter(|_| is_output_complete) {
             let shortfall = Some(wrong_output(terminal, &output, text));
             let (text, result) = printed(terminal, &output, &mut from, text);
@@ -108,7 +109,8 @@ fn add_failure(
 
 fn wrong_status(run: &ProgramRun, wanted: u8) -> Option<Failure> {
     let ended = run.ended.filter(|ended| ended.status != i32::from(wanted))?;
-    let (status, output) = (format!("it exited with {}", ended.status), run.shown());
+    let status = format!("it exited with {}", ended.status);
+    let output = run.shown();
     let failure = ProgramFailure::all_in(&output).into_iter().next().unwrap_or_default();
     let line = &failure.line;
     let quote = quote(line);
@@ -123,7 +125,8 @@ fn wrong_status(run: &ProgramRun, wanted: u8) -> Option<Failure> {
 }
 
 fn unfinished(run: &ProgramRun, application: Option<&Application>, end: &RunEnd<'_>) -> Failure {
-    let (names, now) = (end.world.names(), readable(end.now_ns));
+    let names = end.world.names();
+    let now = readable(end.now_ns);
     let waits = application.iter().flat_map(|it| &it.waiting).take(WAITS_NAMED);
     let waits =
         Vec::from_iter(waits.map(|it| format!("{} since {}", it.in_words(&names), readable(it.since_ns))));

@@ -16,7 +16,8 @@ pub(crate) struct MissedExpectation {
 impl MissedExpectation {
     /// Sweeps store `expected` and `seen` in the case, so their phrases must not change.
     pub(super) fn new(id: String, at_ns: u64, expected: &str, seen: &str, miss: Miss) -> MissedExpectation {
-        let (kind, text) = (FindingKind::Expectation, format!("expected: {expected}; found: {seen}"));
+        let kind = FindingKind::Expectation;
+        let text = format!("expected: {expected}; found: {seen}");
         let finding =
             Finding { id, kind, at_ns, places: Vec::new(), text, known_as: None, led_by: Vec::new() };
         let facts = FindingFacts::new(&finding, format!("expected: {expected}; found: {seen}"));
@@ -32,7 +33,8 @@ impl MissedExpectation {
     /// Moves the finding to the time and place of the first loss, and adds its cause, so that its explanation starts
     /// there.
     pub(super) fn trace_to(&mut self, loss: &Loss) {
-        let (finding, cause) = (&mut self.finding, loss.cause.sentence());
+        let finding = &mut self.finding;
+        let cause = loss.cause.sentence();
         finding.at_ns = loss.noticed_ns;
         finding.places = loss.acknowledged_by.into_iter().chain([loss.owner]).collect();
         finding.text = format!("{}; cause of the first loss: {cause}", finding.text);

@@ -115,8 +115,9 @@ impl Expectations {
     pub(crate) fn new(scenario: &Scenario) -> Expectations {
         let items = scenario.expect.iter().enumerate();
         let items = items.map(|(index, spec)| TrackedExpectation::new(spec, format!("expect-{}", index + 1)));
-        let (replies, audits, sightings) =
-            (Vec::new(), Audits::default(), Sightings::for_checks_of(scenario));
+        let replies = Vec::new();
+        let audits = Audits::default();
+        let sightings = Sightings::for_checks_of(scenario);
         let mut expectations = Expectations {
             items: items.collect(),
             replies,

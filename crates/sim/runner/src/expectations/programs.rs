@@ -139,7 +139,8 @@ mod tests {
 
     #[test]
     fn texts_are_looked_for_in_their_order() {
-        let (output, mut from) = ("one two three", 0);
+        let output = "one two three";
+        let mut from = 0;
         assert!(printed("cli-1", output, &mut from, "one").1.is_ok());
         assert!(printed("cli-1", output, &mut from, "three").1.is_ok());
         assert!(printed("cli-1", output, &mut from, "two").1.is_err_and(|why| why.contains("wrong order")));

@@ -157,8 +157,8 @@ mod tests {
 
     #[test]
     fn missing_events_matter_until_those_that_were_seen_decide() {
-        let (at_least_two, exactly_two) =
-            (Count { at_least: 2, at_most: None }, Count { at_least: 2, at_most: Some(2) });
+        let at_least_two = Count { at_least: 2, at_most: None };
+        let exactly_two = Count { at_least: 2, at_most: Some(2) };
         assert_eq!([1, 2, 3].map(|seen| is_settled_by(seen, at_least_two)), [false, true, true]);
         assert_eq!([1, 2, 3].map(|seen| is_settled_by(seen, exactly_two)), [false, false, true]);
         assert_eq!([0, 1].map(|seen| is_settled_by(seen, Count::NONE)), [false, true]);

@@ -18,7 +18,8 @@ pub(super) fn find(
     end_ns: u64,
 ) -> Vec<Downtime> {
     let (initial, later) = log.changes();
-    let (mut initial, mut steps) = (steps_of(initial), steps_of(later));
+    let mut initial = steps_of(initial);
+    let mut steps = steps_of(later);
     for place in (0..view.place_count()).map(Place) {
         for (at_ns, refusals) in view.refusals(place) {
             let list = if *at_ns == 0 { &mut initial } else { &mut steps };
@@ -191,7 +192,9 @@ impl Replay {
             return;
         }
         if self.downtimes.last().is_none_or(|last| last.has_ended) {
-            let (from_ns, until_ns, shards) = (now_ns, now_ns, Vec::new());
+            let from_ns = now_ns;
+            let until_ns = now_ns;
+            let shards = Vec::new();
             self.downtimes.push(Downtime { from_ns, until_ns, has_ended: false, all_slots_ns: 0, shards });
         }
         let shards = &mut self.downtimes.last_mut().expect("a downtime has begun").shards;

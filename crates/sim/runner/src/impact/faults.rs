@@ -58,12 +58,11 @@ impl FaultLog {
     pub(super) fn observe(&mut self, record: &Record, timeline: &[PlannedEntry]) -> Option<bool> {
         let (Event::FaultStarted { fault } | Event::FaultEnded { fault }) = record.event else { return None };
         self.read_new_entries(timeline);
-        let (fault, from_ns) = (fault as usize, record.at_ns);
+        let fault = fault as usize;
+        let from_ns = record.at_ns;
         let entry = &mut self.entries[fault];
-        let (is_start, is_cut) = (
-            matches!(record.event, Event::FaultStarted { .. }),
-            matches!(entry.kind.harm(), Some(Harm::BlocksPackets | Harm::DegradesLinks)),
-        );
+        let is_start = matches!(record.event, Event::FaultStarted { .. });
+        let is_cut = matches!(entry.kind.harm(), Some(Harm::BlocksPackets | Harm::DegradesLinks));
         if !entry.kind.is_fault() {
             if is_start
                 && (entry.disturbs || matches!(entry.kind, ActionKind::Command | ActionKind::Session))
@@ -127,7 +126,8 @@ impl FaultLog {
         };
         let executions: Vec<&Execution> = self.executions.iter().filter(counts).collect();
         let starts_ns: Vec<u64> = executions.iter().map(|execution| execution.from_ns).collect();
-        let (mut impacts, mut covered_ns) = (Vec::new(), 0);
+        let mut impacts = Vec::new();
+        let mut covered_ns = 0;
         for (index, execution) in executions.iter().enumerate() {
             let period = execution.from_ns..end_of_period(execution, &starts_ns, costs);
             let overlaps =

@@ -35,7 +35,8 @@ impl OperationLog {
             (None, _) if name != "SHUTDOWN" => OperationFailure::NoReply,
             _ => return,
         };
-        let (entry, node) = (Some(entry.id.clone()), Some(result.node.clone()));
+        let entry = Some(entry.id.clone());
+        let node = Some(result.node.clone());
         if self.failures.iter().rev().all(|known| (&known.entry, &known.node) != (&entry, &node)) {
             self.failures.push(FailedOperation { entry, name, node, at_ns: result.at_ns, failure });
         }
@@ -54,7 +55,8 @@ impl OperationLog {
             }
             _ => return,
         };
-        let (name, node) = (name.to_owned(), Some(view.place_name(place)));
+        let name = name.to_owned();
+        let node = Some(view.place_name(place));
         self.failures.push(FailedOperation { entry: None, name, node, at_ns: view.now_ns(), failure });
     }
 

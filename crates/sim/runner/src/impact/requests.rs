@@ -49,7 +49,9 @@ impl<'a> RequestLog<'a> {
         last_due_ns: u64,
     ) -> RequestLog<'a> {
         let due_ns = due_times_ns(operations, clients);
-        let (mut misses, mut served, mut slow_count) = (Vec::new(), vec![0; clients.len()], 0);
+        let mut misses = Vec::new();
+        let mut served = vec![0; clients.len()];
+        let mut slow_count = 0;
         operations.visit(|index, operation| {
             let due_ns = *due_ns.get(index).unwrap_or(&operation.invoked_ns);
             let mut miss = |requests| {
@@ -115,7 +117,8 @@ impl<'a> RequestLog<'a> {
         for miss in &self.misses {
             intervals[index(miss.at_ns)].requests += miss.requests;
         }
-        let (mut open, mut latencies_ns) = (0, Vec::new());
+        let mut open = 0;
+        let mut latencies_ns = Vec::new();
         self.operations.visit(|number, operation| {
             if index(operation.ended_ns) != open {
                 intervals[open].latency = latency(std::mem::take(&mut latencies_ns));
@@ -167,7 +170,8 @@ fn due_times_ns(operations: &OperationLog, clients: &[ClientSpec]) -> Vec<u64> {
         if due_ns.is_empty() {
             operations.visit(|_, operation| due_ns.push(operation.invoked_ns));
         }
-        let (mut own, mut ends_ns) = (Vec::new(), Vec::new());
+        let mut own = Vec::new();
+        let mut ends_ns = Vec::new();
         operations.visit(|index, operation| {
             if operation.client == client {
                 own.push(index);

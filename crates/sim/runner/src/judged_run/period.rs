@@ -11,8 +11,10 @@ impl JudgedRun {
     /// Evaluates the expectations and stops the clients and the timeline. From now on only the invariants follow the run.
     pub(crate) fn end_period(&mut self, observer: &mut dyn Observer) {
         self.abandon_commands(observer);
-        let (now_ns, world) = (self.now_ns(), self.engine.world());
-        let (scenario, operations) = (world.scenario(), &self.operations);
+        let now_ns = self.now_ns();
+        let world = self.engine.world();
+        let scenario = world.scenario();
+        let operations = &self.operations;
         if !scenario.expect.is_empty() {
             self.judge.count_losses(&world.at(now_ns));
         }

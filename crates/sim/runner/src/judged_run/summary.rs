@@ -80,16 +80,20 @@ impl Collected {
         judge: &mut Judge,
     ) -> (Summary, Vec<Unjudged>) {
         let Collected { expectations, client_failures, failovers, records, mut operations } = self;
-        let (now_ns, world) = (engine.now().0, engine.world());
+        let now_ns = engine.now().0;
+        let world = engine.world();
         world.assert_bookkeeping();
-        let (scenario, view) = (world.scenario(), world.at(now_ns));
+        let scenario = world.scenario();
+        let view = world.at(now_ns);
         judge.check_replies(world.binaries().exchanges(), &view);
         for place in (0..view.place_count()).map(Place) {
             judge.check_refusals(place, view.refusals(place), &view);
         }
         let mut findings = judge.finish(&operations, &view);
         let lost_keys = judge.ledger_mut().lost_keys(&view);
-        let (losses, ending, evictions) = (judge.losses(), judge.ending(&view), judge.ledger().evictions());
+        let losses = judge.losses();
+        let ending = judge.ending(&view);
+        let evictions = judge.ledger().evictions();
         let client_failures = client_failures.unwrap_or_else(|| world.client_failures(now_ns));
         let mut faults = world.ledgers();
         faults.extend(scenario.nemesis.is_some().then(crate::nemesis::idle_ledger));
@@ -103,7 +107,9 @@ impl Collected {
 
         let counting = findings.iter().filter(|finding| excuse(scenario, options, finding).is_none());
         let mut verdict = verdict(counting, &faults);
-        let (mut results, mut unjudged, mut missed) = (Vec::new(), Vec::new(), Vec::new());
+        let mut results = Vec::new();
+        let mut unjudged = Vec::new();
+        let mut missed = Vec::new();
         if let Some(mut expectations) = expectations {
             expectations.explain_misses(judge, world, now_ns);
             let judged = expectations.finish(&RunEnd {
@@ -128,8 +134,8 @@ impl Collected {
             }
             verdict = missed.iter().map(|missed| missed.verdict).fold(verdict, Verdict::max);
         }
-        let (mut facts, mut entries) =
-            (JudgedFacts { unchecked: unjudged.clone(), ..judge.facts() }, Vec::new());
+        let mut facts = JudgedFacts { unchecked: unjudged.clone(), ..judge.facts() };
+        let mut entries = Vec::new();
         let mut late = Vec::new();
         for missed in missed {
             entries.extend(missed.facts.entry.clone().map(|entry| (missed.finding.text.clone(), entry)));

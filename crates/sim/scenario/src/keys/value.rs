@@ -341,7 +341,8 @@ impl KeyValue for (Span, Span) {
 
     fn read(node: &TreeNode, _: &ValueKind, reading: &mut Reading<'_>) -> Option<(Span, Span)> {
         let [least, most] = node.elements() else { return None };
-        let (least, most) = (least.text()?.parse().ok()?, most.text()?.parse().ok()?);
+        let least = least.text()?.parse().ok()?;
+        let most = most.text()?.parse().ok()?;
         if least > most {
             reading.refuse_order(node, format!("{least} is more than {most}"));
         }

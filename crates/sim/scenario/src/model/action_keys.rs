@@ -195,8 +195,13 @@ impl From<WorseLink> for Action {
 
 impl From<Action> for WorseLink {
     fn from(action: Action) -> WorseLink {
-        let (only, count, refuse, reset, bandwidth) = (Vec::new(), None, false, false, None);
-        let (skip, skip_bytes) = (None, None);
+        let only = Vec::new();
+        let count = None;
+        let refuse = false;
+        let reset = false;
+        let bandwidth = None;
+        let skip = None;
+        let skip_bytes = None;
         let (network, length) = match action {
             Action::Network { between, latency, loss, drop, refuse, reset, bandwidth, one_way, length } => (
                 LinkFault {

@@ -114,7 +114,8 @@ impl DataSpec {
 impl BigKey {
     /// Its sizes.
     pub fn weight(self) -> Weight {
-        let (memory, items) = (self.bytes.0, self.elements);
+        let memory = self.bytes.0;
+        let items = self.elements;
         Weight { keys: 1, items, memory, bytes: serialised_size(memory, items) }
     }
 }

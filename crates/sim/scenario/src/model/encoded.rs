@@ -403,10 +403,14 @@ fn write_model(keys: &mut [(String, Json)], model: Option<Model>) {
 /// The origins in a plan that was saved before the key `origin` existed. In such a plan *every* entry is optional and has
 /// an id like `nemesis-7-crash`; any other timeline gives `None`.
 fn origins_in_old_plan(timeline: &[Entry]) -> Option<BTreeMap<String, Origin>> {
-    let (mut origins, mut last) = (BTreeMap::new(), (None, Origin::Nemesis));
+    let mut origins = BTreeMap::new();
+    let mut last = (None, Origin::Nemesis);
     for entry in timeline {
         let (number, label) = entry.id.strip_prefix("nemesis-")?.split_once('-')?;
-        let number = number.parse::<u32>().ok().filter(|_| !entry.must_fire)?;
+        let number = number.parse::<u32>().ok()?;
+        if entry.must_fire {
+            return None;
+        }
         let origin = match label {
             "random-commands" => Origin::Nemesis,
             "audit" => Origin::Audit,

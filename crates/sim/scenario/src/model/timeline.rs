@@ -204,8 +204,15 @@ impl EntryKeys {
     }
 
     fn of(entry: &Entry) -> EntryKeys {
-        let (id, must_fire) = (Some(entry.id.clone()), entry.must_fire);
-        let (at, every, from, to, times, when, after) = (None, None, None, None, None, None, None);
+        let id = Some(entry.id.clone());
+        let must_fire = entry.must_fire;
+        let at = None;
+        let every = None;
+        let from = None;
+        let to = None;
+        let times = None;
+        let when = None;
+        let after = None;
         let keys = EntryKeys { id, at, every, from, to, times, when, after, must_fire, origin: None };
         match &entry.when {
             When::At(at) => EntryKeys { at: Some(*at), ..keys },

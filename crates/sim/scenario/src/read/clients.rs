@@ -27,7 +27,10 @@ impl Reading<'_> {
             }
             let prefix = spec.prefix.as_ref().unwrap_or(&spec.name);
             let is_shared = !written.insert(prefix.as_str());
-            let Some(place) = node.get("prefix").filter(|_| is_shared) else { continue };
+            let Some(place) = node.get("prefix") else { continue };
+            if !is_shared {
+                continue;
+            }
             let message = format!("another client writes numbers to the keys of \"{prefix}\"");
             let help = "give this client \"reads\": \"1/1\", or its own prefix: the keys of registers, sessions, \
              hashes and multi-key workloads can have only one writer";

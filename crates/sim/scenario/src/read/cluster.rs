@@ -58,8 +58,8 @@ impl Reading<'_> {
 
     fn check_probe(&mut self, node: &TreeNode, cluster: &Cluster) {
         let every = node.get("liveness-probe").and_then(|probe| probe.get("every"));
-        if let Some(every) =
-            every.filter(|_| cluster.liveness_probe.is_some_and(|it| it.every < SHORTEST_PROBE))
+        if let Some(every) = every
+            && cluster.liveness_probe.is_some_and(|it| it.every < SHORTEST_PROBE)
         {
             let message = format!("the interval of a probe must be at least {SHORTEST_PROBE}");
             self.diagnostics.error(code::OUT_OF_RANGE, every.place, message).at(&every.pointer);
@@ -68,7 +68,10 @@ impl Reading<'_> {
 
     /// There is one name for each node, and no two nodes share one.
     fn check_names(&mut self, node: &TreeNode, cluster: &Cluster) {
-        let Some(list) = node.get("names").filter(|_| !cluster.names.is_empty()) else { return };
+        let Some(list) = node.get("names") else { return };
+        if cluster.names.is_empty() {
+            return;
+        }
         let wanted = usize::from(cluster.masters) * (1 + usize::from(cluster.replicas));
         if cluster.names.len() != wanted {
             let message = format!("{} names for {wanted} nodes", cluster.names.len());
@@ -181,13 +184,17 @@ impl Reading<'_> {
             let error = self.diagnostics.error(code::IMPOSSIBLE_CLUSTER, field.value.place, message);
             error.at(&field.value.pointer).help("masters come first: n1 to the number of masters");
         };
-        if let Some(field) = node.field("slots").filter(|_| !matches!(member.role, MemberRole::Master(_))) {
+        if let Some(field) = node.field("slots")
+            && !matches!(member.role, MemberRole::Master(_))
+        {
             refuse(
                 field,
                 format!("\"{}\" is not a master of a formed cluster, so it owns no slots", member.name),
             );
         }
-        if let Some(field) = node.field("nodes-conf").filter(|_| member.role != MemberRole::Bare) {
+        if let Some(field) = node.field("nodes-conf")
+            && member.role != MemberRole::Bare
+        {
             let message = format!(
                 "\"{}\" is a member of a formed cluster, so it writes its nodes.conf itself",
                 member.name
@@ -242,7 +249,10 @@ impl Reading<'_> {
         let killed = of_servers.find(|placed| kills(placed.entry.as_ref().map(|entry| entry.action.kind())));
         let has_slots = |role: &MemberRole| matches!(role, MemberRole::Master(slots) if !slots.is_empty());
         let voters = cluster.members().iter().filter(|member| has_slots(&member.role)).count();
-        if let Some(placed) = killed.filter(|_| cluster.formed && voters < 3) {
+        if let Some(placed) = killed
+            && cluster.formed
+            && voters < 3
+        {
             let masters = if voters == 1 { "master" } else { "masters" };
             let with_slots = if voters < usize::from(cluster.masters) { " that have slots" } else { "" };
             let message = format!("with {voters} {masters}{with_slots} a dead master is never replaced");

@@ -20,7 +20,10 @@ const SMALLEST_ITEM: u64 = 2;
 
 impl Reading<'_> {
     pub(crate) fn data(&mut self, node: &TreeNode, cluster: &Cluster) -> Option<DataSpec> {
-        let data = DataSpec::read(node, &DataSpec::KIND, self).filter(|_| !self.diagnostics.has_errors())?;
+        let data = DataSpec::read(node, &DataSpec::KIND, self)?;
+        if self.diagnostics.has_errors() {
+            return None;
+        }
         if self.vocabulary.real_servers {
             let message = "real servers cannot join a cluster with \"data\", which is only counted";
             self.refuse_data(code::KEYS_EXCLUDE, node, message, "remove \"data\", or leave out --bus");
@@ -117,8 +120,9 @@ impl Reading<'_> {
         let mut versions = cluster.nodes.iter().filter_map(|node| node.version).chain([cluster.version]);
         let found =
             versions.find(|version| Settings::directive(SETTING).is_some_and(|it| it.is_in(*version)));
-        if let Some(version) =
-            found.filter(|_| has_writes && !cluster.settings.iter().any(|it| it.0 == SETTING))
+        if let Some(version) = found
+            && has_writes
+            && !cluster.settings.iter().any(|it| it.0 == SETTING)
         {
             let message = format!("{version} is simulated as with \"{SETTING}\": \"no\"");
             let warning = self.diagnostics.warning(code::NO_EFFECT, node.place, message).at(&node.pointer);

@@ -29,7 +29,10 @@ impl Reading<'_> {
     }
 
     fn check_about(&mut self, filter: &TreeNode, kind: EventKind) {
-        let Some(node) = filter.get("about").filter(|_| kind.about().is_none()) else { return };
+        let Some(node) = filter.get("about") else { return };
+        if kind.about().is_some() {
+            return;
+        }
         let message = format!(
             "the event \"{}\" does not involve a second node, so \"about\" cannot match",
             kind.name()

@@ -54,7 +54,9 @@ impl Reading<'_> {
 
     fn check_follows(&mut self, role: &TreeNode) {
         let is_master = role.get("is").and_then(TreeNode::text) == Some("master");
-        if let Some(of) = role.get("of").filter(|_| is_master) {
+        if let Some(of) = role.get("of")
+            && is_master
+        {
             let message = "only a replica has a master".to_owned();
             self.diagnostics.error(code::KEYS_EXCLUDE, of.place, message).at(&of.pointer);
         }

@@ -63,7 +63,9 @@ impl Reading<'_> {
     /// Reads the keys that narrow the fault of an entry down.
     pub(super) fn read_aim(&mut self, entry: &Entry, node: &TreeNode) {
         let Some(aim) = Aim::read(node) else { return };
-        if let Some(length) = node.get("for").filter(|_| aim == Aim::Child) {
+        if let Some(length) = node.get("for")
+            && aim == Aim::Child
+        {
             let message = "a killed child cannot be restarted".to_owned();
             let error = self.diagnostics.error(code::KEYS_EXCLUDE, length.place, message).at(&length.pointer);
             error.help("remove \"for\"; the server forks again when it needs to");
@@ -75,7 +77,8 @@ impl Reading<'_> {
     fn check_groups(&mut self, groups: &[Vec<Target>], list: &TreeNode) {
         let flat =
             groups.iter().enumerate().flat_map(|(at, group)| group.iter().map(move |target| (at, target)));
-        let (mut named, mut has_all) = (BTreeSet::new(), false);
+        let mut named = BTreeSet::new();
+        let mut has_all = false;
         for (group, target) in flat {
             let is_covered = has_all && matches!(target, Target::Node(_));
             has_all |= *target == Target::All;
@@ -93,14 +96,20 @@ impl Reading<'_> {
         let key = if fault.get("messages").is_some() { "messages" } else { "count" };
         let resets = fault.get("count").and(fault.get("reset")).and_then(TreeNode::flag) == Some(true);
         for whole in ["refuse", "reset", "bandwidth"] {
-            let Some(node) = fault.get(whole).filter(|_| whole != "reset" || !resets) else { continue };
+            let Some(node) = fault.get(whole) else { continue };
+            if whole == "reset" && resets {
+                continue;
+            }
             let message =
                 format!("\"{whole}\" affects the whole link, but \"{key}\" selects single messages");
             let error = self.diagnostics.error(code::KEYS_EXCLUDE, node.place, message).at(&node.pointer);
             error.help("split this into two timeline entries");
         }
         let slows = ["latency", "loss"].iter().any(|key| fault.get(key).is_some());
-        if let Some(node) = fault.get("messages").filter(|_| !slows && !resets) {
+        if let Some(node) = fault.get("messages")
+            && !slows
+            && !resets
+        {
             let message = "\"messages\" selects what \"latency\" and \"loss\" apply to, but neither is given"
                 .to_owned();
             let error = self.diagnostics.error(code::KEYS_EXCLUDE, node.place, message).at(&node.pointer);

@@ -46,7 +46,9 @@ impl Reading<'_> {
             let mut nodes: Vec<Target> = nodes.into_iter().map(Target::Node).collect();
             nemesis.nodes = if nodes.len() > 1 { Some(Target::List(nodes)) } else { nodes.pop() };
         }
-        if let Some(unit) = node.get("unit").filter(|_| nemesis.unit == FaultUnit::Zone) {
+        if let Some(unit) = node.get("unit")
+            && nemesis.unit == FaultUnit::Zone
+        {
             self.require_zones(unit);
         }
         if let Some(faults) =

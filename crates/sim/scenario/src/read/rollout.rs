@@ -139,7 +139,8 @@ impl Steps<'_> {
 
     /// Returns the id of the `restart` entry.
     fn add_restart(&mut self, rollout: &Rollout, node: &str) -> String {
-        let (who, disk) = (Target::Node(node.to_owned()), rollout.disk);
+        let who = Target::Node(node.to_owned());
+        let disk = rollout.disk;
         let stop = Action::Stop { who: who.clone(), grace: rollout.grace };
         self.add(self.step_id(node, "stop"), Awaited::Nothing, stop);
         // A node that is down at its turn is started all the same.

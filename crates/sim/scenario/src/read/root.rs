@@ -58,7 +58,8 @@ pub(crate) fn scenario(
         reading.require_zones(latency);
     }
     reading.check_lesson(elements("lesson"), until);
-    let (entries, bounds) = (std::mem::take(&mut reading.entries), std::mem::take(&mut reading.bounds));
+    let entries = std::mem::take(&mut reading.entries);
+    let bounds = std::mem::take(&mut reading.bounds);
     timing::check(&entries, &bounds, scenario.nemesis.as_ref(), until, reading.diagnostics);
     if let Some(cluster) = &cluster {
         reading.check_quorum(cluster, &entries);
@@ -83,7 +84,8 @@ impl Reading<'_> {
     /// The finding must exist, or the weakness that findings are recognised as.
     pub(crate) fn check_finding(&mut self, node: &TreeNode, kind: &ValueKind) {
         let Some(name) = node.text() else { return };
-        let (findings, weaknesses) = (self.vocabulary.findings, self.vocabulary.weaknesses);
+        let findings = self.vocabulary.findings;
+        let weaknesses = self.vocabulary.weaknesses;
         let (what, first, second, all) = match kind {
             ValueKind::Weakness => {
                 ("weakness or finding", weaknesses, findings, "`rcsim bugs` lists all weaknesses")

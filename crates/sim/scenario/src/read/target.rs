@@ -90,7 +90,10 @@ impl<'a> Reading<'a> {
     /// A node must have this name; in a target it could be a client's or a target word too.
     pub(crate) fn check_node(&mut self, place: &TreeNode, name: &str, in_target: bool) {
         let is_unknown = !self.node_names.contains(name) && !self.diagnostics.is_full();
-        let Some(nodes) = self.nodes.as_ref().filter(|_| is_unknown) else { return };
+        let Some(nodes) = self.nodes.as_ref() else { return };
+        if !is_unknown {
+            return;
+        }
         let named = self.clients.iter().chain(&self.terminals).map(String::as_str);
         let words = TARGET_WORDS.iter().map(|(word, _)| *word).chain(named);
         let others: Vec<&str> = words.filter(|_| in_target).collect();

@@ -25,7 +25,8 @@ impl Reading<'_> {
                 .help("name the zone of each master, then of each replica; or write a number");
             return;
         }
-        let (members, zones) = (cluster.members(), cluster.zone_of_each_node());
+        let members = cluster.members();
+        let zones = cluster.zone_of_each_node();
         let mut shards: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
         for (index, member) in members.iter().enumerate() {
             let shard = match &member.role {

@@ -142,8 +142,8 @@ impl ServerStart<'_> {
     /// A server resolves a relative path from its working directory, which a scenario does not name. So the likely
     /// folders are tried in turn.
     fn included(&mut self, pattern: &str, from: &Path, place: &str) -> Vec<PathBuf> {
-        let (files, [near_file, near_scenario]) =
-            (self.files, [self.folder.join(&self.dir), self.dir.clone()]);
+        let files = self.files;
+        let [near_file, near_scenario] = [self.folder.join(&self.dir), self.dir.clone()];
         let beside = from.with_file_name("");
         let folders = [&near_file, &beside, &near_scenario, &self.folder];
         let found = folders.map(|folder| matching(files, folder, pattern));

@@ -81,7 +81,8 @@ fn event_filter() -> impl Strategy<Value = EventFilter> {
     use rcsim_observe::EventKind;
     let all = EventKind::ALL.iter().filter(|kind| kind.about().is_some() && !kind.reasons().is_empty());
     let kinds = proptest::sample::select(all.copied().collect::<Vec<_>>());
-    let (node, about) = (proptest::option::of(target()), proptest::option::of(target()));
+    let node = proptest::option::of(target());
+    let about = proptest::option::of(target());
     (kinds, node, about, any::<prop::sample::Index>()).prop_map(|(kind, node, about, reason)| EventFilter {
         name: kind.name().to_owned(),
         node,
@@ -402,7 +403,8 @@ fn busy_client() -> ClientSpec {
 fn lesson() -> Vec<LessonStep> {
     let answer = |is_right| Answer { says: "n4".to_owned(), is_right, reply: "It has\nthe data.".to_owned() };
     let question = Question { asks: "Who is next?".to_owned(), answers: vec![answer(false), answer(true)] };
-    let (name, node) = ("promoted".to_owned(), Some("n4".to_owned()));
+    let name = "promoted".to_owned();
+    let node = Some("n4".to_owned());
     let step =
         |moment| LessonStep { moment, says: String::new(), shows: None, question: None, tries: Vec::new() };
     let busy = LessonStep {

@@ -95,7 +95,8 @@ impl Condition<'_> {
 
     /// Conditions that are joined by `-a` and `-o`.
     fn alternatives(&self, rest: &mut &[&str], depth: u32) -> Verdict {
-        let (mut any, mut all) = (false, true);
+        let mut any = false;
+        let mut all = true;
         loop {
             let Some(holds) = self.single(rest, depth)? else { return Ok(None) };
             all &= holds;

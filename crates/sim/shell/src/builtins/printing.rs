@@ -19,7 +19,9 @@ pub(crate) enum Escapes {
 
 /// A text with `\n` and the like replaced, and whether `\c` ended it. The error names an escape that is not implemented.
 pub(crate) fn unescape(text: &str, place: Escapes, dialect: Dialect) -> Result<(String, bool), String> {
-    let (mut bytes, mut rest, mut is_cut) = (Vec::new(), text, false);
+    let mut bytes = Vec::new();
+    let mut rest = text;
+    let mut is_cut = false;
     let is_bash = matches!(dialect, Dialect::Bash | Dialect::Generic);
     let skips_zero = matches!(place, Escapes::Echo | Escapes::Argument);
     while let Some((before, after)) = rest.split_once('\\') {
@@ -71,7 +73,8 @@ pub(crate) fn echo(shell: &mut Interpreter, options: &Options) -> CommandOutcome
     let letters = words[..count].concat();
     let is_last = |letter| letters.chars().rev().find(|it| "eE".contains(*it)) == Some(letter);
     let has_escapes = is_dash || is_last('e') || shell.dialect == Dialect::Ash && letters.contains('e');
-    let (mut text, mut is_cut) = (words[count..].join(" "), false);
+    let mut text = words[count..].join(" ");
+    let mut is_cut = false;
     if has_escapes {
         (text, is_cut) =
             unescape(&text, Escapes::Echo, shell.dialect).map_err(|subject| shell.refuse(subject))?;
@@ -104,8 +107,10 @@ impl<'f> Conversion<'f> {
             *rest = after;
             taken
         };
-        let (flags, width, point, precision) =
-            (take_while("-+ 0"), take_while("0123456789"), take_while("."), take_while("0123456789"));
+        let flags = take_while("-+ 0");
+        let width = take_while("0123456789");
+        let point = take_while(".");
+        let precision = take_while("0123456789");
         let size = |digits: &str| {
             let size = if digits.is_empty() { 0 } else { digits.parse().unwrap_or(usize::MAX) };
             shell.meter().fit(size).map(|()| size)
@@ -134,7 +139,8 @@ impl<'f> Conversion<'f> {
     /// A whole number; `None` if the conversion is not one for numbers, or `%g` would need an exponent.
     pub(crate) fn number(&self, value: i64) -> Option<String> {
         let sign = ["+", " "].into_iter().find(|sign| self.flags.contains(sign)).unwrap_or("");
-        let (sign, size) = (if value < 0 { "-" } else { sign }, value.unsigned_abs());
+        let sign = if value < 0 { "-" } else { sign };
+        let size = value.unsigned_abs();
         let (sign, digits) = match (self.letter, self.precision) {
             ('d' | 'i', _) | ('f', Some(0)) => (sign, size.to_string()),
             ('f', places) => (sign, format!("{size}.{}", "0".repeat(places.unwrap_or(6)))),
@@ -181,9 +187,12 @@ pub(crate) fn printf(shell: &mut Interpreter, options: &Options) -> CommandOutco
         options.operands.split_first().filter(|_| is_usable).ok_or_else(|| options.refuse(shell))?;
     let unescaped =
         |text: &str, place| unescape(text, place, shell.dialect).map_err(|subject| shell.refuse(subject));
-    let (mut values, mut result, mut status) = (values.iter(), String::new(), 0);
+    let mut values = values.iter();
+    let mut result = String::new();
+    let mut status = 0;
     'all: loop {
-        let (left, mut rest) = (values.len(), format.as_str());
+        let left = values.len();
+        let mut rest = format.as_str();
         shell.meter().spend(format.len())?;
         while let Some((before, after)) = rest.split_once('%') {
             result += &unescaped(before, Escapes::Format)?.0;

@@ -161,7 +161,8 @@ fn compare_numbers(left: &str, right: &str) -> Ordering {
 
 /// Alternating text and numbers, in their order. GNU sorts digits before letters, and letters before other signs.
 fn version_parts(text: &str, is_busybox: bool) -> Vec<(Vec<(bool, u8)>, u128)> {
-    let (mut parts, mut rest) = (Vec::new(), text);
+    let mut parts = Vec::new();
+    let mut rest = text;
     while !rest.is_empty() {
         let (word, after) = rest.split_at(rest.find(|it: char| it.is_ascii_digit()).unwrap_or(rest.len()));
         let (digits, after) =
@@ -199,7 +200,8 @@ pub(crate) fn sort(shell: &mut Interpreter, options: &Options) -> CommandOutcome
             keys.iter().zip(left).zip(right).map(|((key, left), right)| key.compare(left, right));
         orders.find(|order| order.is_ne()).unwrap_or(Ordering::Equal)
     };
-    let (is_stable, is_reversed) = (options.has('s') || options.has('u'), options.has('r'));
+    let is_stable = options.has('s') || options.has('u');
+    let is_reversed = options.has('r');
     lines.shared_sort_by(|(left_keys, left), (right_keys, right)| {
         by_keys(left_keys, right_keys).then_with(|| match (is_stable, is_reversed) {
             (true, _) => Ordering::Equal,
@@ -219,7 +221,8 @@ fn letters_of(set: &str) -> Option<Vec<char>> {
         .ok()
         .filter(|_| set.is_ascii() && set.len() <= 1_000)?;
     let set: Vec<char> = set.chars().collect();
-    let (mut letters, mut at) = (Vec::new(), 0);
+    let mut letters = Vec::new();
+    let mut at = 0;
     while at < set.len() {
         let (ranges, length) = match (leading_class(&set[at..]), &set[at..]) {
             (Some((ranges, length)), _) => (ranges.to_vec(), length),
@@ -237,7 +240,9 @@ fn letters_of(set: &str) -> Option<Vec<char>> {
 /// `tr`
 pub(crate) fn translate(shell: &mut Interpreter, options: &Options) -> CommandOutcome {
     let sets: Option<Vec<Vec<char>>> = options.operands.iter().map(|set| letters_of(set)).collect();
-    let (deletes, squeezes, is_inverted) = (options.has('d'), options.has('s'), options.has('c'));
+    let deletes = options.has('d');
+    let squeezes = options.has('s');
+    let is_inverted = options.has('c');
     let (from, to) = match sets.as_deref() {
         Some([from]) if deletes != squeezes => (from, None),
         Some([from, to]) if !to.is_empty() && (squeezes || !deletes) && (!is_inverted || to.len() == 1) => {
@@ -245,7 +250,8 @@ pub(crate) fn translate(shell: &mut Interpreter, options: &Options) -> CommandOu
         }
         _ => return Err(options.refuse(shell)),
     };
-    let (text, mut result) = (shell.take_input(), String::new());
+    let text = shell.take_input();
+    let mut result = String::new();
     shell.meter().spend(text.len().saturating_mul(1 + from.len() / 4))?;
     for letter in text.chars() {
         let place = from.iter().rposition(|it| *it == letter);

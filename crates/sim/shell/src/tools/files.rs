@@ -104,7 +104,8 @@ pub(crate) fn copy(shell: &mut Interpreter, options: &Options) -> CommandOutcome
     for_each_path(shell, options, sources, |source| {
         let name = split_path(source.trim_end_matches('/')).1;
         let to = if is_folder { join_path(target, name) } else { target.clone() };
-        let (whole_source, whole_target) = (shell.absolute(source), shell.absolute(&to));
+        let whole_source = shell.absolute(source);
+        let whole_target = shell.absolute(&to);
         match shell.known_kind(source)? {
             PathKind::Missing if source != "/dev/null" => return Ok(MISSING),
             _ if !is_folder && sources.len() > 1 => return Ok(Some("the target is not a directory")),

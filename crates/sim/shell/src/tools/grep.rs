@@ -13,7 +13,8 @@ pub(crate) fn grep(shell: &mut Interpreter, options: &Options) -> CommandOutcome
     };
     let context =
         |letter| Ok::<_, Flow>(options.number::<usize>(letter, shell)?.or(options.number('C', shell)?));
-    let (before, after) = (context('B')?, context('A')?);
+    let before = context('B')?;
+    let after = context('A')?;
     if options.has('o') && (options.has('v') || before.or(after).is_some()) {
         return Err(options.refuse(shell));
     }
@@ -22,7 +23,8 @@ pub(crate) fn grep(shell: &mut Interpreter, options: &Options) -> CommandOutcome
     }
     let (regex, printed_group) = compile(&patterns, options, shell)?;
     let mut search = Search { shell, options, regex, printed_group, before, after, has_printed: false };
-    let (mut is_found, mut is_missing) = (false, false);
+    let mut is_found = false;
+    let mut is_missing = false;
     let standard_input = ["-".to_owned()];
     for path in if paths.is_empty() { &standard_input[..] } else { paths } {
         let text = if path == "-" { Some(shell.take_input()) } else { shell.read_file(path)? };
@@ -87,7 +89,8 @@ impl Search<'_> {
         let Search { shell, options, .. } = *self;
         let lines: Vec<&str> = lines_of(text).collect();
         let most = options.number('m', shell)?.unwrap_or(usize::MAX);
-        let (is_inverted, is_numbered) = (options.has('v'), options.has('n'));
+        let is_inverted = options.has('v');
+        let is_numbered = options.has('n');
         let mut selected = Vec::new();
         for (index, line) in lines.iter().enumerate() {
             if selected.len() < most && self.regex.is_match(line, shell)? != is_inverted {

@@ -66,7 +66,8 @@ pub(crate) async fn tail(shell: &mut Interpreter, options: &Options) -> CommandO
 }
 
 pub(crate) fn tee(shell: &mut Interpreter, options: &Options) -> CommandOutcome {
-    let (text, mut status) = (shell.take_input(), 0);
+    let text = shell.take_input();
+    let mut status = 0;
     shell.print(&text)?;
     for path in &options.operands {
         match shell.open_output(path, !options.has('a'))? {
@@ -136,7 +137,8 @@ pub(crate) fn seq(shell: &mut Interpreter, options: &Options) -> CommandOutcome 
     };
     let first_width = if words.len() > 1 { words[0].len() } else { 1 };
     let width = if options.has('w') { first_width.max(words[words.len() - 1].len()) } else { 0 };
-    let (mut text, mut next) = (String::new(), Some(first));
+    let mut text = String::new();
+    let mut next = Some(first);
     while let Some(value) = next.filter(|value| if step > 0 { *value <= last } else { *value >= last }) {
         text += if value == first { "" } else { options.value('s').unwrap_or("\n") };
         text += &match &format {

@@ -27,7 +27,8 @@ impl Interpreter {
         if paths.is_empty() {
             return Ok((vec![self.take_input()], false));
         }
-        let (mut texts, mut is_missing) = (Vec::new(), false);
+        let mut texts = Vec::new();
+        let mut is_missing = false;
         for path in paths {
             let text = if path == "-" { Some(self.take_input()) } else { self.read_file(path)? };
             if text.is_none() {

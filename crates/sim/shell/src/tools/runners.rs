@@ -47,7 +47,8 @@ pub(crate) async fn shell(shell: &mut Interpreter, options: &Options) -> Command
         _ => shell.sh,
     };
     // `-c` is not an option of `set`, and `-l` only reads profiles.
-    let (mut words, mut is_text) = (options.operands.clone(), false);
+    let mut words = options.operands.clone();
+    let mut is_text = false;
     let mut at = 0;
     if words.iter().take_while(|word| word.starts_with('-')).count() > MOST_OPTIONS {
         return Err(options.refuse(shell));

@@ -105,7 +105,8 @@ impl<'s> ScriptReader<'s> {
     }
 
     fn commands(mut self) -> Option<Vec<Command>> {
-        let (mut commands, mut blocks) = (Vec::<Command>::new(), Vec::<usize>::new());
+        let mut commands = Vec::<Command>::new();
+        let mut blocks = Vec::<usize>::new();
         loop {
             self.take_while(|letter| " \t\n;".contains(letter));
             if self.rest.is_empty() {
@@ -168,7 +169,8 @@ impl<'s> ScriptReader<'s> {
 
     /// The text up to the delimiter, which is taken. A delimiter in a set of an expression does not count.
     fn delimited(&mut self, delimiter: char, has_sets: bool) -> Option<String> {
-        let (mut text, mut set_start) = (String::new(), None);
+        let mut text = String::new();
+        let mut set_start = None;
         loop {
             match self.letter()? {
                 '\n' => return None,
@@ -204,10 +206,12 @@ impl<'s> ScriptReader<'s> {
 
     fn substitution(&mut self) -> Option<Substitution> {
         let delimiter = self.letter().filter(|letter| !"\\\n".contains(*letter))?;
-        let (pattern, text) = (self.delimited(delimiter, true)?, self.delimited(delimiter, false)?);
+        let pattern = self.delimited(delimiter, true)?;
+        let text = self.delimited(delimiter, false)?;
         let flags = self.take_while(|letter| letter.is_ascii_digit() || "gpiI".contains(letter));
         let regex = self.regex(&pattern, flags.contains(['i', 'I']))?;
-        let (mut replacement, mut letters) = (Vec::new(), text.chars());
+        let mut replacement = Vec::new();
+        let mut letters = text.chars();
         while let Some(letter) = letters.next() {
             replacement.push(match (letter, if letter == '\\' { letters.next() } else { None }) {
                 ('&', _) => Replacement::Group(0),
@@ -280,7 +284,8 @@ impl Substitution {
     /// The text with the replacements; `None` if there are none.
     fn apply(&self, text: &str, shell: &Interpreter) -> Result<Option<String>, Flow> {
         let found = self.regex.matches(text, if self.is_global { usize::MAX } else { self.first }, shell)?;
-        let (mut result, mut at) = (String::new(), 0);
+        let mut result = String::new();
+        let mut at = 0;
         for captures in found.iter().skip(self.first - 1) {
             result.push_str(&text[at..whole(captures).start]);
             shell.meter().spend(self.replacement.len())?;
@@ -300,7 +305,8 @@ impl Substitution {
 }
 
 fn edit(commands: &mut [Command], text: &str, is_quiet: bool, shell: &Interpreter) -> Result<String, Flow> {
-    let (mut result, mut lines) = (String::new(), lines_of(text).enumerate().peekable());
+    let mut result = String::new();
+    let mut lines = lines_of(text).enumerate().peekable();
     // A last line without an end stays so, unless more text follows it.
     let mut lacks_end = false;
     while let Some((index, own)) = lines.next() {
@@ -311,8 +317,14 @@ fn edit(commands: &mut [Command], text: &str, is_quiet: bool, shell: &Interprete
             lacks_end = is_own && has_no_end;
             shell.meter().fit(result.len())
         };
-        let (mut appended, mut is_deleted, mut quits, mut at) = (Vec::new(), false, false, 0);
-        while let Some(command) = commands.get_mut(at).filter(|_| !is_deleted && !quits) {
+        let mut appended = Vec::new();
+        let mut is_deleted = false;
+        let mut quits = false;
+        let mut at = 0;
+        while let Some(command) = commands.get_mut(at)
+            && !is_deleted
+            && !quits
+        {
             at += 1;
             shell.meter().spend(8)?;
             match (command.applies(&line, shell)?, &command.action) {

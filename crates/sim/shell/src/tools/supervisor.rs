@@ -62,8 +62,8 @@ fn read_configuration(shell: &Interpreter, options: &Options) -> Result<BTreeMap
     let patterns: Vec<String> = match candidates.iter().find_map(|path| Some((path, shell.file(path)?))) {
         Some((path, text)) => {
             add_sections(&text, &mut sections, shell)?;
-            let (path, files) =
-                (shell.absolute(path), sections.get("include").and_then(|it| it.get("files")));
+            let path = shell.absolute(path);
+            let files = sections.get("include").and_then(|it| it.get("files"));
             let from_root = |file: &str| match file.starts_with('/') {
                 true => file.to_owned(),
                 false => join_path(split_path(&path).0, file),
@@ -98,7 +98,8 @@ fn add_sections(
     shell: &Interpreter,
 ) -> Result<(), Flow> {
     shell.meter().spend(text.len())?;
-    let (mut title, mut last_key) = ("", None::<(String, usize)>);
+    let mut title = "";
+    let mut last_key = None::<(String, usize)>;
     for line in text.lines() {
         let indent = line.len() - line.trim_start().len();
         let line = [" ;", "\t;", " #"]
@@ -135,7 +136,9 @@ fn is_on(section: &Section, key: &str) -> Option<bool> {
 
 /// Splits a text at separators outside quotes, and removes the quotes.
 fn split_quoted(text: &str, is_separator: fn(char) -> bool) -> Vec<String> {
-    let (mut words, mut word, mut quote) = (Vec::new(), None::<String>, None);
+    let mut words = Vec::new();
+    let mut word = None::<String>;
+    let mut quote = None;
     for letter in text.chars() {
         match quote {
             None if is_separator(letter) => words.extend(word.take()),

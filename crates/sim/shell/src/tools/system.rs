@@ -73,8 +73,11 @@ pub(crate) async fn date(shell: &mut Interpreter, options: &Options) -> CommandO
     let now_ms = shell.now_ms().await;
     let seconds = now_ms / 1_000;
     let (year, month, day) = calendar::date(((START_S + seconds) / DAY_S) as i64);
-    let (hour, minute, second) = (seconds / 3_600 % 24, seconds / 60 % 60, seconds % 60);
-    let (mut text, mut letters) = (String::new(), format.chars());
+    let hour = seconds / 3_600 % 24;
+    let minute = seconds / 60 % 60;
+    let second = seconds % 60;
+    let mut text = String::new();
+    let mut letters = format.chars();
     while let Some(letter) = letters.next() {
         text += &match (letter, if letter == '%' { letters.next() } else { None }) {
             (_, None | Some('%')) => letter.to_string(),
@@ -171,7 +174,8 @@ pub(crate) fn substitute_variables(shell: &mut Interpreter, options: &Options) -
         [names] => Some(names.split('$').skip(1).filter_map(referenced_name).map(|(name, _)| name).gather()),
         _ => return Err(options.refuse(shell)),
     };
-    let (text, environment) = (shell.take_input(), shell.variables.environment());
+    let text = shell.take_input();
+    let environment = shell.variables.environment();
     for (index, part) in text.split('$').enumerate() {
         match referenced_name(part).filter(|(name, _)| chosen.as_ref().is_none_or(|it| it.contains(name))) {
             _ if index == 0 => shell.print(part)?,

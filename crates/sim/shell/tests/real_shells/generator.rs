@@ -16,7 +16,8 @@ pub(crate) struct Grammar<'t> {
 
 impl<'t> Grammar<'t> {
     pub(crate) fn new(text: &'t str, dialect: Dialect) -> Grammar<'t> {
-        let (mut rules, mut name) = (BTreeMap::<_, Vec<_>>::new(), "");
+        let mut rules = BTreeMap::<_, Vec<_>>::new();
+        let mut name = "";
         for line in text.lines().filter(|line| !line.is_empty() && !line.starts_with('#')) {
             match line.strip_prefix("  ") {
                 Some(alternatives) => rules.entry(name).or_default().extend(alternatives.split(" ¦ ")),

@@ -66,7 +66,8 @@ fn compare(dialect: Dialect, shell: &[PathBuf]) {
     let root = env::temp_dir().join(format!("rcsim-shell-{}-{dialect:?}", std::process::id()));
     fs::create_dir(&root).expect("a temporary folder");
     let path = if dialect == Dialect::Ash { link_applets(&shell[0], &root) } else { "/usr/bin:/bin".into() };
-    let (mut refused, mut different) = (0, 0);
+    let mut refused = 0;
+    let mut different = 0;
     for seed in seeds.clone() {
         let script = grammar.script(seed);
         let real = run_real(shell, &path, &root, &script);
@@ -106,7 +107,8 @@ fn link_applets(busybox: &Path, root: &Path) -> PathBuf {
 }
 
 fn run_real(shell: &[PathBuf], path: &Path, root: &Path, script: &str) -> (String, Ending) {
-    let (file, folder) = (root.join("script"), root.join("work"));
+    let file = root.join("script");
+    let folder = root.join("work");
     fs::write(&file, script).expect("the script is written");
     fs::create_dir(&folder).expect("a folder for the script");
     let mut command = Command::new(&shell[0]);

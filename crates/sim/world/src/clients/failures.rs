@@ -58,7 +58,9 @@ impl ClientFailures {
         at_ns: u64,
         io: &Io,
     ) {
-        let (client, node, why) = (client.0, addressed_node(&reason, io), reason.why);
+        let client = client.0;
+        let node = addressed_node(&reason, io);
+        let why = reason.why;
         self.add_to_group(ClientFailure {
             client,
             node,

@@ -178,7 +178,9 @@ impl Clients {
         if host.is_paused {
             return host.inbox.push(input);
         }
-        let (now_ns, sockets, failures) = (schedule.now().0, &mut host.sockets, &mut self.failures);
+        let now_ns = schedule.now().0;
+        let sockets = &mut host.sockets;
+        let failures = &mut self.failures;
         let effects = &mut EffectApplier { client, sockets, failures, io, schedule };
         host.client.handle(now_ns, input, &mut |bound| host.random.below(bound), effects);
     }

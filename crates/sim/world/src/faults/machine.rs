@@ -18,7 +18,8 @@ pub(super) fn start_clock_fault(
     run: EntryRun,
     FaultContext { cluster: cx, terminals, .. }: &mut FaultContext<'_>,
 ) -> Vec<Undo> {
-    let (mut undo, mut places) = (Vec::new(), Vec::new());
+    let mut undo = Vec::new();
+    let mut places = Vec::new();
     let by_ns = jump.map_or(0, |jump| i64::try_from(jump.as_nanos()).unwrap_or(i64::MAX));
     for host in select_target_hosts(who, run, cx) {
         places.extend(cx.io.directory.place_of(host));
@@ -88,7 +89,8 @@ pub(super) fn slow_down_event_loop(
     run: EntryRun,
     cx: &mut FaultContext<'_>,
 ) -> Vec<Undo> {
-    let (cluster, mut undo) = (&mut cx.cluster, Vec::new());
+    let cluster = &mut cx.cluster;
+    let mut undo = Vec::new();
     for host in select_target_hosts(who, run, cluster) {
         match cluster.io.directory.role(host) {
             HostRole::Node(place) => {

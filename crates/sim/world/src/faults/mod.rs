@@ -159,7 +159,8 @@ impl Faults {
     /// Appends an action to the timeline with a new ID, such as `crash-2`, and executes it now. Returns its index.
     pub(crate) fn append_and_execute(&mut self, action: Action, cx: &mut FaultContext<'_>) -> usize {
         let ClusterContext { io, ledger, schedule, .. } = &mut cx.cluster;
-        let (entry, ids) = (io.plan.len(), self.entry_ids(io));
+        let entry = io.plan.len();
+        let ids = self.entry_ids(io);
         let id = ids.next_id(action.kind().word());
         ids.take(&id);
         let when = When::At(Span::from_nanos(schedule.now().0));
@@ -177,7 +178,8 @@ impl Faults {
         cx: &mut FaultContext<'_>,
     ) -> Result<(), String> {
         let ClusterContext { io, ledger, triggers, schedule, .. } = &mut cx.cluster;
-        let (first, ids) = (io.plan.len(), self.entry_ids(io));
+        let first = io.plan.len();
+        let ids = self.entry_ids(io);
         if let Some(entry) = addition.entries.iter().find(|entry| ids.is_taken(&entry.id)) {
             return Err(format!("the id \"{}\" is taken", entry.id));
         }
@@ -202,7 +204,8 @@ impl Faults {
 
     /// Undoes a fault, unless it has already ended. `index` is its position in the list of started faults.
     pub(crate) fn end_fault(&mut self, index: usize, cx: &mut FaultContext<'_>) {
-        let (entry, steps) = (self.started[index].entry, std::mem::take(&mut self.started[index].undo));
+        let entry = self.started[index].entry;
+        let steps = std::mem::take(&mut self.started[index].undo);
         if self.active.remove(&index) {
             steps.into_iter().for_each(|step| step.apply(entry, cx));
             cx.cluster.io.requests.set_misleading(entry, &[]);

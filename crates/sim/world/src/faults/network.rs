@@ -46,7 +46,9 @@ pub(super) fn degrade_links(
     if let Some(Aim::Messages(aim)) = cx.io.plan[run.entry].aim {
         how.aim = Some(RuleAim { skip: aim.skip, skip_bytes: aim.skip_bytes, resets: aim.resets });
     }
-    let (one, other, network) = (&sides[0], &sides[1], &mut cx.io.network);
+    let one = &sides[0];
+    let other = &sides[1];
+    let network = &mut cx.io.network;
     let rule = match is_one_way {
         true => network.degrade_one_way(one, other, how),
         false => network.degrade(one, other, how),

@@ -113,7 +113,8 @@ impl Procedure {
             Step::MoveKeys(slot, from, to) => (from, self.move_keys(slot, (from, to), serial, cx)?),
             Step::AwaitOwner(slot, node) => (node, cx.members().master_of_slot(slot) == Some(host_of(node))),
             Step::AwaitNews(slot, node) => {
-                let (owner, hosts) = (cx.io.node_ids.latest_node_id_on(node), cx.hosts.as_read_only_list());
+                let owner = cx.io.node_ids.latest_node_id_on(node);
+                let hosts = cx.hosts.as_read_only_list();
                 let mut seen = hosts.running_nodes().filter_map(|(_, node)| node.owner(slot));
                 return Ok(waited >= NEWS_LIMIT || seen.all(|seen| Some(seen) == owner));
             }
@@ -199,8 +200,10 @@ impl Procedure {
 
 /// The command that moves these keys to a node.
 pub(super) fn migrate(keys: &[Vec<u8>], to: Place, cx: &ClusterContext<'_>) -> Command {
-    let (address, password) = (cx.io.addresses.client_address(to), password(to, cx));
-    let (ip, port) = (address.ip().to_string(), address.port().to_string());
+    let address = cx.io.addresses.client_address(to);
+    let password = password(to, cx);
+    let ip = address.ip().to_string();
+    let port = address.port().to_string();
     let login = password.iter().flat_map(|password| ["AUTH", password]);
     let head = ["MIGRATE", &ip, &port, "", "0", MIGRATE_TIMEOUT_MS].into_iter().chain(login).chain(["KEYS"]);
     Command::new(head.map(str::as_bytes).chain(keys.iter().map(Vec::as_slice)))

@@ -39,7 +39,8 @@ pub(super) fn terminate_targets(
     run: EntryRun,
     FaultContext { cluster: cx, terminals, .. }: &mut FaultContext<'_>,
 ) -> Vec<Undo> {
-    let (mut places, mut kills) = (Vec::new(), Vec::new());
+    let mut places = Vec::new();
+    let mut kills = Vec::new();
     for host in select_target_hosts(who, run, cx) {
         places.extend(cx.io.directory.place_of(host));
         if let HostRole::Terminal(terminal) = cx.io.directory.role(host)
@@ -81,7 +82,8 @@ pub(super) fn restart_targets(
     FaultContext { cluster: cx, terminals, .. }: &mut FaultContext<'_>,
 ) {
     let entry = &cx.io.plan[run.entry];
-    let (version, change) = (entry.model, entry.restart_change.clone());
+    let version = entry.model;
+    let change = entry.restart_change.clone();
     for host in select_target_hosts(who, run, cx) {
         if let HostRole::Terminal(terminal) = cx.io.directory.role(host) {
             let was_killed = terminals[terminal].with_application(cx, |it, _| it.restart()) == Some(true);
@@ -103,7 +105,8 @@ pub(super) fn restart_targets(
 /// port of a node that is down is its present one, so these two swap.
 fn move_to_other_port(place: Place, heir_of: Option<Place>, cx: &mut ClusterContext<'_>) {
     let port_of = |place: Place| cx.io.addresses.ports(place).client;
-    let (own, given_up) = (port_of(place), heir_of.and_then(|it| cx.io.port_moves.last_given_up_by(it)));
+    let own = port_of(place);
+    let given_up = heir_of.and_then(|it| cx.io.port_moves.last_given_up_by(it));
     if let Some(other) = heir_of.filter(|other| *other != place && cx.hosts[*other].machine().is_down()) {
         let port = port_of(other);
         cx.host(other).change_port(own);
@@ -129,7 +132,8 @@ pub(super) fn back_up_targets(who: &Target, run: EntryRun, cx: &mut ClusterConte
 
 /// Sends SIGSTOP to the target nodes, clients and programs. The returned steps resume them.
 pub(super) fn pause_targets(who: &Target, run: EntryRun, cx: &mut FaultContext<'_>) -> Vec<Undo> {
-    let (cluster, mut undo) = (&mut cx.cluster, Vec::new());
+    let cluster = &mut cx.cluster;
+    let mut undo = Vec::new();
     for host in select_target_hosts(who, run, cluster) {
         let paused = match cluster.io.directory.role(host) {
             HostRole::Node(place) => {

@@ -70,7 +70,8 @@ pub(super) fn move_slot(
     cx: &mut ClusterContext<'_>,
 ) -> Result<Procedure, String> {
     let key = hit_of(run, cx)?.0.key.unwrap_or_default();
-    let (slot, members) = (key_slot(&key), cx.members());
+    let slot = key_slot(&key);
+    let members = cx.members();
     let with_id = |host| {
         let place = cx.io.directory.place_of(host)?;
         Some((place, cx.io.registry.id(cx.io.node_ids.latest_node_id_on(place)?).to_string()))
@@ -105,8 +106,8 @@ pub(super) fn lag_replicas(who: &Target, by: Span, run: EntryRun, cx: &mut Clust
     let masters =
         Vec::from_iter(members.resolve_target(who, run).into_iter().map(|it| members.master_of_host(it)));
     let replicas = Vec::from_iter(masters.iter().flat_map(|master| members.replicas_of_host(*master)));
-    let (only, latency) =
-        ([message_class(Traffic::Replication)].into_iter().collect(), Some(DurationSampler::Constant(by)));
+    let only = [message_class(Traffic::Replication)].into_iter().collect();
+    let latency = Some(DurationSampler::Constant(by));
     let rule = cx.io.network.degrade_one_way(
         &masters,
         &replicas,
@@ -135,7 +136,8 @@ fn hit_of(run: EntryRun, cx: &ClusterContext<'_>) -> Result<(Hit, Place), String
 
 /// The node itself if it is a replica, or else its first replica; with a slot of their shard.
 fn successor(node: HostIx, cx: &ClusterContext<'_>) -> Result<(Place, Slot), String> {
-    let (members, name) = (cx.members(), cx.io.directory.name(node));
+    let members = cx.members();
+    let name = cx.io.directory.name(node);
     let replicas =
         if members.master_of_host(node) == node { members.replicas_of_host(node) } else { vec![node] };
     let replica = replicas.into_iter().find_map(|host| cx.io.directory.place_of(host));

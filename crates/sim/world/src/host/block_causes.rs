@@ -29,7 +29,8 @@ impl BlockCauses {
     /// and the start of the operation that the call is a step of.
     #[inline]
     pub(super) fn end_call(&mut self, call: Range<u64>) -> (BlockCause, u64) {
-        let (cause, from_ns) = (std::mem::take(&mut self.present), call.start);
+        let cause = std::mem::take(&mut self.present);
+        let from_ns = call.start;
         if let Some(last) = self.blocks.last_mut()
             && last.until_ns == call.start
             && is_step_of(last.cause, cause)

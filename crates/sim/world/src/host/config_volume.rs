@@ -41,7 +41,8 @@ impl ConfigVolume {
 
     /// The settings in redis.conf, with the defaults of `version`. Directives that rcsim does not know are skipped.
     pub(super) fn read_settings(&self, version: Model) -> Settings {
-        let (mut reader, mut settings) = (ConfigReader::default(), Settings::of(version));
+        let mut reader = ConfigReader::default();
+        let mut settings = Settings::of(version);
         for line in lines(&String::from_utf8_lossy(self.disk.read(CONFIG_FILE).unwrap_or_default())) {
             _ = reader.split(line.text).and_then(|words| reader.take(&words, &mut settings));
         }

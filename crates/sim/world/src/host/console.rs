@@ -89,7 +89,8 @@ impl HostContext<'_> {
 
     /// Adds an output of this host's server to the transcript, if the run keeps one.
     pub(super) fn transcribe(&mut self, act: impl FnOnce(&mut Transcript) -> Act) {
-        let (place, now) = (self.place(), self.now());
+        let place = self.place();
+        let now = self.now();
         if let Some(transcript) = self.io.binaries.transcript_mut() {
             let act = act(transcript);
             transcript.add(place, now, act);

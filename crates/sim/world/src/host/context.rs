@@ -87,7 +87,8 @@ impl HostContext<'_> {
     /// Schedules a wakeup for the current process. The wakeup is dropped if the process ends first.
     #[inline(always)]
     pub(super) fn wake_after(&mut self, delay: Span, wakeup: Wakeup) {
-        let (place, incarnation) = (self.place(), self.machine.incarnation);
+        let place = self.place();
+        let incarnation = self.machine.incarnation;
         self.schedule.after(delay, WorldEvent::Process { place, incarnation, wakeup });
     }
 

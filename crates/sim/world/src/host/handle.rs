@@ -107,7 +107,8 @@ impl<'a> HostHandle<'a> {
 
     #[inline(always)]
     fn add_to_fingerprint(&mut self, payload: &Payload) {
-        let ([kind, epochs, shape], place) = (payload.values_for_fingerprint(), self.cx.place());
+        let [kind, epochs, shape] = payload.values_for_fingerprint();
+        let place = self.cx.place();
         self.cx.schedule.fingerprint().mix(&[place.0.into(), kind, epochs, shape]);
     }
 
@@ -178,7 +179,8 @@ impl<'a> HostHandle<'a> {
     /// Starts a process on a host that has none. The process boots after `startup_time`.
     pub(crate) fn start_process_after(&mut self, startup_time: Span) {
         self.cx.machine.state = ProcessState::Starting;
-        let (place, incarnation) = (self.cx.place(), self.cx.machine.incarnation);
+        let place = self.cx.place();
+        let incarnation = self.cx.machine.incarnation;
         self.cx.schedule.after(startup_time, WorldEvent::Boot { place, incarnation });
     }
 
@@ -191,7 +193,8 @@ impl<'a> HostHandle<'a> {
         version: Option<Model>,
         change: &RestartChange,
     ) {
-        let (host, cx) = (host_of(self.cx.place()), &mut self.cx);
+        let host = host_of(self.cx.place());
+        let cx = &mut self.cx;
         if !std::mem::replace(&mut cx.machine.has_power, true) {
             cx.io.network.power_on(host);
         }
@@ -230,7 +233,8 @@ impl<'a> HostHandle<'a> {
 
     /// Gives the next process of a host that has none another client port, and the bus port that goes with it.
     pub(crate) fn change_port(&mut self, port: u16) {
-        let (place, cx) = (self.cx.place(), &mut self.cx);
+        let place = self.cx.place();
+        let cx = &mut self.cx;
         cx.io.port_moves.note_given_up(place, cx.io.addresses.ports(place).client);
         let mut settings = cx.machine.settings.clone();
         // Where the usual bus port would be too high, it wraps around.
@@ -269,7 +273,8 @@ impl<'a> HostHandle<'a> {
 
     /// Replaces outdated addresses in nodes.conf, as some container images do, if the scenario asks for it.
     fn update_ips_in_nodes_conf(&mut self) {
-        let (io, machine) = (&*self.cx.io, &*self.cx.machine);
+        let io = &*self.cx.io;
+        let machine = &*self.cx.machine;
         let name = io.directory.name(host_of(self.cx.place()));
         if !io.scenario.cluster.node(name).is_some_and(|node| node.repairs_addresses) {
             return;

@@ -142,7 +142,9 @@ impl Addresses {
 
     /// The host and port that a connection to the address `to` reaches. `localhost` means the machine at `from`.
     pub(crate) fn route_connection(&self, from: IpAddr, to: SocketAddr) -> Option<(HostIx, u16)> {
-        if let Some(published) = self.published.get(&to).filter(|_| !to.ip().is_unspecified()) {
+        if let Some(published) = self.published.get(&to)
+            && !to.ip().is_unspecified()
+        {
             return Some(*published);
         }
         let is_local = to.ip().is_loopback() || to.ip().is_unspecified();

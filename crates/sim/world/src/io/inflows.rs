@@ -99,7 +99,8 @@ impl Inflows {
 impl Inflow {
     /// Adds replies to the output buffer, as messages of at most `part` bytes.
     fn queue(&mut self, replies: Box<[Reply]>, part: u64) {
-        let (mut batch, mut batch_bytes) = (Vec::with_capacity(replies.len()), 0);
+        let mut batch = Vec::with_capacity(replies.len());
+        let mut batch_bytes = 0;
         for reply in replies {
             self.version = reply.selected_version().unwrap_or(self.version);
             let mut bytes = reply.resp_len(self.version);

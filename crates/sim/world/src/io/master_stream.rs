@@ -144,7 +144,8 @@ mod tests {
 
     /// Describes the messages that the replica gets if the bytes arrive in pieces of this size.
     fn decode_in_pieces(bytes: &[u8], size: usize) -> Vec<String> {
-        let (mut stream, mut received) = (MasterStream::default(), Vec::new());
+        let mut stream = MasterStream::default();
+        let mut received = Vec::new();
         for piece in bytes.chunks(size) {
             stream.append_bytes(piece);
             while let Some(decoded) = stream.decode_next().expect("a master sends this") {

@@ -112,7 +112,8 @@ impl RealHosts {
 impl Io {
     /// The index of the real server that has this client address or bus address. A new server gets a host.
     pub(crate) fn find_or_add_real_server_at(&mut self, address: SocketAddr) -> usize {
-        let (ip, port) = (address.ip(), address.port());
+        let ip = address.ip();
+        let port = address.port();
         // Nodes usually know both ports of the server from gossip or from CLUSTER MEET.
         let known = (0..self.registry.address_count())
             .map(|index| self.registry.address_of(AddressIx(index)))
@@ -128,11 +129,13 @@ impl Io {
 
     /// The index of the real server with this IP address and these ports. A new server gets a host.
     pub(crate) fn find_or_add_real_server(&mut self, ip: IpAddr, ports: Ports) -> usize {
-        let (address, servers) = (SocketAddr::new(ip, ports.client), &self.real_hosts.servers);
+        let address = SocketAddr::new(ip, ports.client);
+        let servers = &self.real_hosts.servers;
         if let Some(known) = servers.iter().position(|it| (it.address, it.bus_port) == (address, ports.bus)) {
             return known;
         }
-        let (index, port) = (servers.len(), ports.client);
+        let index = servers.len();
+        let port = ports.client;
         let is_port_taken = servers.iter().any(|server| server.address.port() == port);
         let name = if is_port_taken { format!("real-{ip}-{port}") } else { format!("real-{port}") };
         // Host names in fault commands must not contain dots or colons.
@@ -218,7 +221,8 @@ mod tests {
     #[test]
     fn a_promotion_counts_once_although_packets_overtake_each_other() {
         let replica = header(NodeFlags::SLAVE, 3, 1);
-        let (candidate, winner) = (header(NodeFlags::SLAVE, 4, 1), header(NodeFlags::MASTER, 4, 4));
+        let candidate = header(NodeFlags::SLAVE, 4, 1);
+        let winner = header(NodeFlags::MASTER, 4, 4);
         let mut role = AnnouncedRole::from_header(&replica);
         assert!(role.slots.is_empty());
         let promotions = [&candidate, &winner, &candidate, &winner, &replica].map(|it| role.update(it));

@@ -197,7 +197,8 @@ impl Requests {
             self.note_close_by_sender(conn, now_ns);
         }
         let Some(connection) = self.connections.get_mut(&conn).filter(|it| !it.is_closed) else { return };
-        let (sender, place) = (&mut self.senders[connection.sender], (connection.number, connection.node));
+        let sender = &mut self.senders[connection.sender];
+        let place = (connection.number, connection.node);
         sender.note_wait(connection.owed_since_ns(), now_ns);
         sender.note_closed_connection(now_ns);
         for (command, queued, sent) in connection.unsent_requests() {

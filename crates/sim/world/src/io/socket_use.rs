@@ -54,7 +54,8 @@ impl SocketUse {
 
     /// Decodes a label; `None` if the label was never set.
     pub(crate) fn from_label(label: Label) -> Option<SocketUse> {
-        let (kind, number) = (label.0 >> KIND_SHIFT, label.0 as u32);
+        let kind = label.0 >> KIND_SHIFT;
+        let number = label.0 as u32;
         match kind {
             LINK => {
                 let slot = (label.0 >> 32) as u32 & ((1 << (KIND_SHIFT - 32)) - 1);

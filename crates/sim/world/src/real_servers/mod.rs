@@ -132,9 +132,11 @@ impl RealServersHandle<'_> {
         let address = io.registry.address_of(message.header.address);
         let ports = Ports { client: address.port, bus: address.cport };
         let server = io.find_or_add_real_server(address.literal_ip().unwrap_or(from), ports);
-        let (source, port) = (io.real_hosts.servers()[server].host(), io.addresses.ports(node).bus);
+        let source = io.real_hosts.servers()[server].host();
+        let port = io.addresses.ports(node).bus;
         let conn = io.network.connect(source, host_of(node), port, self.cx.schedule);
-        let (end, decoder) = (End::Opener, Decoder::Bus(first.to_vec()));
+        let end = End::Opener;
+        let decoder = Decoder::Bus(first.to_vec());
         Ok(Some(self.add_connection(RealConnection { server, conn, end, is_established: false, decoder })))
     }
 
@@ -147,7 +149,9 @@ impl RealServersHandle<'_> {
         unread: CommandDecoder,
     ) -> u32 {
         let server = self.cx.io.find_or_add_real_server_at(address);
-        let (end, host, decoder) = (End::Opener, self.server(server).host(), Decoder::Commands(unread));
+        let end = End::Opener;
+        let host = self.server(server).host();
+        let decoder = Decoder::Commands(unread);
         self.cx.io.network.move_end(conn, end, host);
         self.add_connection(RealConnection { server, conn, end, is_established: true, decoder })
     }
@@ -269,7 +273,9 @@ impl RealServersHandle<'_> {
             && it.is_established
             && let Some(decoded) = it.decoder.decode_next(&mut self.cx.io.registry)?
         {
-            let (conn, end, server) = (it.conn, it.end, it.server);
+            let conn = it.conn;
+            let end = it.end;
+            let server = it.server;
             let payload = match decoded {
                 Decoded::Message(payload) => payload,
                 Decoded::Snapshot { file, streamed } => {
@@ -308,7 +314,8 @@ impl RealServersHandle<'_> {
         let old_master = self.server(server).announced_role().and_then(|role| role.master);
         if self.cx.io.real_hosts.update_role(server, header) {
             self.state.promotion_count += 1;
-            let (name, host) = (EventKind::Promoted.name(), Some(self.server(server).host()));
+            let name = EventKind::Promoted.name();
+            let host = Some(self.server(server).host());
             let event = TriggerEvent { name, host, about: old_master, reason: None };
             self.cx.triggers.count_event(
                 event,

@@ -102,7 +102,8 @@ impl Binaries {
         if let Err(refusal) = check_node(scenario, &node.name) {
             self.error.get_or_insert(refusal);
         }
-        let (identity, closest) = (binary.identity(), closest_version(&*binary));
+        let identity = binary.identity();
+        let closest = closest_version(&*binary);
         let known_release = Release::of_server(&identity.product, &identity.release);
         let release =
             known_release.unwrap_or(Release::closest_to_server(&identity.product, &identity.release));
@@ -298,7 +299,8 @@ impl Binaries {
     /// Like [`Binaries::fail_because`], for the process on any host, with the lines that it has printed.
     pub(crate) fn fail_on_host(&mut self, host: String, now: Nanos, cause: String, mut log: Vec<String>) {
         log.drain(..log.len().saturating_sub(SHOWN_LOG_LINES));
-        let (node, report) = (host, Box::default());
+        let node = host;
+        let report = Box::default();
         self.error.get_or_insert(ServerError::Failed { node, at_ns: now.0, cause, log, report });
     }
 

@@ -161,7 +161,8 @@ impl Servers {
         let mut others =
             self.for_nodes.iter().map(|it| &it.1).chain(self.for_versions.iter().map(|it| &it.1));
         let is_same_release = |other: &Arc<dyn Binary>| {
-            let (one, other) = (common.identity(), other.identity());
+            let one = common.identity();
+            let other = other.identity();
             one.product == other.product && one.release == other.release
         };
         others.all(is_same_release).then_some(common)

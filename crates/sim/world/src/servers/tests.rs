@@ -51,8 +51,8 @@ fn a_node_has_priority_over_a_version_and_a_version_over_all_nodes() {
 
 #[test]
 fn an_unknown_release_runs_as_the_newest_version_of_its_family_and_the_report_says_so() {
-    let (scenario, servers) =
-        (Scenario::named("x"), Servers::default().on_all_nodes(binary("Valkey", "255.255.255")));
+    let scenario = Scenario::named("x");
+    let servers = Servers::default().on_all_nodes(binary("Valkey", "255.255.255"));
     let mut binaries = Binaries::new(&servers, &scenario).unwrap();
     assert!(binaries.select_server(Place(0), Version::default(), &scenario).is_newest());
     assert!(
@@ -62,8 +62,8 @@ fn an_unknown_release_runs_as_the_newest_version_of_its_family_and_the_report_sa
 
 #[test]
 fn a_restart_with_another_version_but_the_same_binary_is_reported() {
-    let (scenario, servers) =
-        (Scenario::named("x"), Servers::default().on_all_nodes(binary("Redis", "7.0.15")));
+    let scenario = Scenario::named("x");
+    let servers = Servers::default().on_all_nodes(binary("Redis", "7.0.15"));
     let mut binaries = Binaries::new(&servers, &scenario).unwrap();
     assert_eq!(binaries.select_server(Place(0), version("redis-8"), &scenario), Version::default());
     assert!(matches!(&notes(&binaries)[..], [note] if note.contains("tests no upgrade")));

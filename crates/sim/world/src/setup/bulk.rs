@@ -17,7 +17,8 @@ pub(super) fn keys_by_master<'a>(data: &DataSpec, members: &'a [Member]) -> BTre
     let total: u64 = members.iter().filter_map(master_of).map(|master| data.weight_of(master).memory).sum();
     let bytes_per_key = BYTES_PER_KEY.max(total / MOST_KEYS);
     let keys_of = |master: &str, slots: &[Slot]| -> Vec<String> {
-        let (weight, slot_count) = (data.weight_of(master), slots.len() as u64);
+        let weight = data.weight_of(master);
+        let slot_count = slots.len() as u64;
         let count = weight.memory.div_ceil(bytes_per_key).next_multiple_of(slot_count).min(weight.keys);
         let spread =
             weight.split(count).zip((0..count).map(|index| slots[(index * slot_count / count) as usize]));

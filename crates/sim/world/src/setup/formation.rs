@@ -24,8 +24,10 @@ use crate::timeline::ClusterContext;
 /// Starts and connects all masters and replicas of the scenario. Nodes that start outside the cluster are left out.
 pub(super) fn start_formed_cluster(members: &[Member], cx: &mut ClusterContext<'_>) {
     let (places, table): (Vec<Place>, Vec<FormedMember>) = build_node_table(members, cx).into_iter().unzip();
-    let (shared, current_epoch) = (FormedTable::from(table.clone()), Epoch(table.len() as u64));
-    let (mut lines, mut mesh) = (FormedLines::default(), Vec::new());
+    let shared = FormedTable::from(table.clone());
+    let current_epoch = Epoch(table.len() as u64);
+    let mut lines = FormedLines::default();
+    let mut mesh = Vec::new();
     let data = cx.io.scenario.data();
     let bulk_keys = data.map(|data| bulk::keys_by_master(data, members)).unwrap_or_default();
     cx.io.write_rates = data.and_then(|data| bulk::write_rates(data, members));

@@ -70,8 +70,10 @@ pub(super) fn connect_members(
 }
 
 fn to_endpoint(member: &MeshMember, cx: &ClusterContext<'_>) -> Endpoint {
-    let (addresses, host) = (&cx.io.addresses, host_of(member.place));
-    let (announced, ports) = (announced_address(member.place, cx), addresses.ports(member.place));
+    let addresses = &cx.io.addresses;
+    let host = host_of(member.place);
+    let announced = announced_address(member.place, cx);
+    let ports = addresses.ports(member.place);
     let announced_ip = announced.ip.and_then(|ip| cx.io.registry.resolve(ip));
     let leads_here = |port, real| {
         announced_ip.is_some_and(|ip| addresses.address_reaches_port(SocketAddr::new(ip, port), host, real))
@@ -129,8 +131,8 @@ fn add_links_to_process(
 
 /// Adds an established replication link to the processes of a replica and its master.
 fn add_replication_link(replica: Place, master: Place, conn: ConnId, cx: &mut ClusterContext<'_>) {
-    let (address, version) =
-        (cx.io.addresses.client_address(replica), cx.hosts[replica].machine().behaviour().version);
+    let address = cx.io.addresses.client_address(replica);
+    let version = cx.hosts[replica].machine().behaviour().version;
     let identity = cx.io.node_ids.latest_node_id_on(replica).map(|node| (cx.io.registry.id(node), version));
     cx.io.network.set_label(conn, End::Opener, SocketUse::Master.to_label());
     if let Some(process) = cx.hosts[replica].model_process_mut() {

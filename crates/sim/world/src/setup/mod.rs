@@ -67,7 +67,8 @@ pub(crate) fn start_empty_nodes(cx: &mut ClusterContext<'_>) {
 
 /// Starts a further empty node on a spare host. `spec` has the name of the scenario's next extra node.
 pub(crate) fn add_extra_node(spec: NodeOverride, cx: &mut ClusterContext<'_>) {
-    let (name, place) = (spec.name.clone(), Place(cx.io.directory.node_count()));
+    let name = spec.name.clone();
+    let place = Place(cx.io.directory.node_count());
     cx.io.scenario.cluster.extra += 1;
     cx.io.scenario.cluster.nodes.push(spec);
     cx.io.binaries.add_node(&name, &cx.io.scenario);
@@ -92,9 +93,10 @@ fn add_node_host(name: &str, start_ms: i64, hosts: &mut Hosts, io: &mut Io) {
         initial_settings(version, lines.filter(|(name, _)| !io.binaries.lacks_setting(place, name)));
     io.addresses.set_ports(place, Ports::from_settings(&settings));
     let behaviour = Behaviour { version, without: cluster.without.union(spec.without) };
-    let (fsync, write) = (duration_sampler(&io.scenario.disk.fsync), DurationSampler::Constant(Span::ZERO));
-    let (clock, disk) =
-        (initial_clock(&spec, start_ms), Disk::new(&io.streams, name, DiskSettings { fsync, write }));
+    let fsync = duration_sampler(&io.scenario.disk.fsync);
+    let write = DurationSampler::Constant(Span::ZERO);
+    let clock = initial_clock(&spec, start_ms);
+    let disk = Disk::new(&io.streams, name, DiskSettings { fsync, write });
     hosts.add(Machine::new(name, &io.streams, settings, behaviour, clock, disk, spec.ephemeral));
 }
 
@@ -123,7 +125,8 @@ fn initial_clock(spec: &NodeOverride, start_ms: i64) -> WallClock {
 
 /// The address that a node announces: from its `cluster-announce-*` settings, or else its real address (CF-13).
 fn announced_address(place: Place, cx: &ClusterContext<'_>) -> NodeAddress {
-    let (settings, ports) = (cx.hosts[place].machine().settings(), cx.io.addresses.ports(place));
+    let settings = cx.hosts[place].machine().settings();
+    let ports = cx.io.addresses.ports(place);
     let or = |announced: u16, real: u16| if announced == 0 { real } else { announced };
     let real_ip = cx.io.addresses.ip(host_of(place));
     NodeAddress {

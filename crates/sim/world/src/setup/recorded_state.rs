@@ -40,8 +40,8 @@ pub(super) fn start_recorded_nodes(cx: &mut ClusterContext<'_>) {
         cx.io.directory.places().filter_map(|it| install_nodes_conf(it, cx)).collect();
     let running: Vec<&RecordedNode> = nodes.iter().filter(|node| node.down_for.is_none()).collect();
     for node in &running {
-        let (replication_id, config) =
-            (initial_replication_id(node.master_id().unwrap_or(node.id), cx.io), node.config.clone());
+        let replication_id = initial_replication_id(node.master_id().unwrap_or(node.id), cx.io);
+        let config = node.config.clone();
         let build =
             |process, _: &mut Disk, out: &mut Context<'_>| Node::recorded(Recorded { process, config }, out);
         cx.host(node.place).start_long_running_process(replication_id, build);
@@ -65,7 +65,8 @@ pub(super) fn start_recorded_nodes(cx: &mut ClusterContext<'_>) {
 fn install_nodes_conf(place: Place, cx: &mut ClusterContext<'_>) -> Option<RecordedNode> {
     let name = cx.io.directory.name(host_of(place));
     let spec = cx.io.scenario.cluster.node(name).filter(|node| !node.nodes_conf.is_empty())?;
-    let (text, down_for) = (spec.nodes_conf.join("\n") + "\n", spec.down_for);
+    let text = spec.nodes_conf.join("\n") + "\n";
+    let down_for = spec.down_for;
     let config = parse(text.as_bytes());
     cx.hosts[place].machine_mut().install_nodes_conf(text);
     let Ok(config) = config else {

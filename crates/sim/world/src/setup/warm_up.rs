@@ -230,7 +230,8 @@ fn empty_snapshot(master: NodeId, io: &Io) -> Vec<u8> {
     const END_OF_FILE: u8 = 0xff;
     // A checksum of 0 is not verified.
     const NO_CHECKSUM: [u8; 8] = [0; 8];
-    let (id, offset) = (initial_replication_id(master, io).to_string(), INITIAL_OFFSET.0.to_string());
+    let id = initial_replication_id(master, io).to_string();
+    let offset = INITIAL_OFFSET.0.to_string();
     let mut file = b"REDIS0010".to_vec();
     for field in [["repl-stream-db", "0"], ["repl-id", &id], ["repl-offset", &offset]] {
         file.push(AUX_FIELD);

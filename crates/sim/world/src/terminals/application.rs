@@ -292,7 +292,8 @@ impl Application {
 
     /// Its requests, including those that hang at `now_ns`.
     pub(super) fn tally(&self, now_ns: u64, hosts: &Hosts, io: &Io) -> Tally {
-        let (mut tally, limit_ns) = (self.tally.clone(), self.overdue_before_ns(now_ns));
+        let mut tally = self.tally.clone();
+        let limit_ns = self.overdue_before_ns(now_ns);
         io.requests.troubled_ns(self.host).into_iter().for_each(|at_ns| tally.note_trouble(at_ns));
         if self.is_alive() {
             let blocked = self.streams.values().filter_map(Stream::blocked_command);

@@ -91,7 +91,9 @@ fn add_missing_ports(mut words: Vec<String>, port: impl Fn(&str) -> Option<u16>)
     let Some(manager) = words.iter().position(|word| word == "--cluster") else {
         let host = words.iter().position(|word| word == "-h").map(|index| index + 1);
         let own = host.and_then(|host| Some((host, port(words.get(host)?)?)));
-        if let Some((host, port)) = own.filter(|_| !words.iter().any(|word| word == "-p")) {
+        if let Some((host, port)) = own
+            && !words.iter().any(|word| word == "-p")
+        {
             words.splice(host + 1..host + 1, ["-p".to_owned(), port.to_string()]);
         }
         return words;

@@ -72,7 +72,9 @@ impl Terminals {
 
     /// What would happen now if the client connected to a node.
     pub(crate) fn connect_outcome(&self, client: ExternalClient, place: Place, io: &Io) -> ConnectOutcome {
-        let (own, node, network) = (self[client.0].host(), host_of(place), &io.network);
+        let own = self[client.0].host();
+        let node = host_of(place);
+        let network = &io.network;
         let is_open = |from, to| network.reaches(from, to) && !network.is_cut(from, to);
         if !is_open(own, node) || !is_open(node, own) {
             ConnectOutcome::Unanswered
@@ -175,9 +177,12 @@ impl ExternalClientHandle<'_> {
         let ClusterContext { hosts, io, .. } = &mut self.cx;
         for place in io.directory.places() {
             let hostname = hosts[place].machine().settings().cluster_announce_hostname.clone();
-            let Some(member) = io.node_ids.latest_node_id_on(place).filter(|_| hostname.is_some()) else {
+            let Some(member) = io.node_ids.latest_node_id_on(place) else {
                 continue;
             };
+            if hostname.is_none() {
+                continue;
+            }
             for other in io.directory.places() {
                 hosts[other]
                     .model_process_mut()
@@ -190,7 +195,8 @@ impl ExternalClientHandle<'_> {
     /// Makes the nodes refuse commands beyond these numbers of bytes: `data` in all masters together, and a `growth` of
     /// the data and `replies` until the next call. The scripts of all nodes get at most twice `data`.
     pub fn limit_memory(&mut self, data: i64, growth: i64, replies: i64) {
-        let (mut of_masters, mut of_all) = (0, 0);
+        let mut of_masters = 0;
+        let mut of_all = 0;
         for process in self.cx.io.directory.places().filter_map(|it| self.cx.hosts[it].model_process()) {
             let (bytes, is_replica) = process.data_size();
             of_all += bytes;

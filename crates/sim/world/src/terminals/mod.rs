@@ -91,8 +91,8 @@ impl Terminals {
 
     /// Starts the program of a timeline entry at the named terminal, or queues it if another program runs there.
     pub(crate) fn submit_program(&mut self, entry: usize, terminal: &str, cx: &mut ClusterContext<'_>) {
-        let (index, custom) =
-            (self.find_or_add_terminal(terminal, cx.io), self.custom_programs.remove(&entry));
+        let index = self.find_or_add_terminal(terminal, cx.io);
+        let custom = self.custom_programs.remove(&entry);
         cx.ledger.record_targets(entry, &[self[index].host()], cx.io);
         self[index].enqueue_program(entry, custom, cx);
     }

@@ -180,7 +180,8 @@ impl Process {
         let now = cx.schedule.now();
         let wall_ns = cx.io.start_ms.saturating_mul(1_000_000).saturating_add_unsigned(now.0);
         let wall_ns = wall_ns.saturating_add(application.clock().error_ns(now));
-        let (clock, mut outputs) = (Clock { monotonic_ns: UPTIME_NS + now.0, wall_ns }, Vec::new());
+        let clock = Clock { monotonic_ns: UPTIME_NS + now.0, wall_ns };
+        let mut outputs = Vec::new();
         let mut events = application.take_events();
         self.timers.remove(&now);
         if self.host_names != *cx.io.registry.host_names() {
@@ -195,7 +196,8 @@ impl Process {
             if self.is_paused {
                 return Ok(None);
             }
-            let (wait, mut has_input) = (self.program.0.run(clock, &mut outputs), false);
+            let wait = self.program.0.run(clock, &mut outputs);
+            let mut has_input = false;
             for output in outputs.drain(..) {
                 cx.io.requests.note_output(application.host(), &output);
                 match output {

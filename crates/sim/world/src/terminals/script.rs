@@ -49,11 +49,15 @@ struct TerminalMachine {
 
 /// Wraps a shell script in a program that runs on this terminal. The exit status is that of the script's last command.
 pub(super) fn script_as_program(script: &Script, terminal: HostIx, cx: &ClusterContext<'_>) -> Program {
-    let (io, nodes) = (&*cx.io, Arc::new(NodeAccess::of_all_nodes(cx)));
-    let (text, is_bash) = (Arc::<str>::from(script.to_string()), script.is_bash());
-    let (hosts, own) = (Arc::new(io.registry.host_names().clone()), io.addresses.ip(terminal));
+    let io = &*cx.io;
+    let nodes = Arc::new(NodeAccess::of_all_nodes(cx));
+    let text = Arc::<str>::from(script.to_string());
+    let is_bash = script.is_bash();
+    let hosts = Arc::new(io.registry.host_names().clone());
+    let own = io.addresses.ip(terminal);
     Program::new(move |shell| {
-        let (text, hosts) = (Arc::clone(&text), Arc::clone(&hosts));
+        let text = Arc::clone(&text);
+        let hosts = Arc::clone(&hosts);
         let [out, err] = [Outlet::Out, Outlet::Err].map(|outlet| terminal_writer(&shell, outlet));
         let machine = TerminalMachine {
             shell,
@@ -129,7 +133,8 @@ fn terminal_writer(shell: &Shell, outlet: Outlet) -> Writer {
 
 /// Removes the TLS options from a redis-cli command line; TLS connections are simulated as plain ones.
 fn remove_tls_options(words: &[String]) -> Vec<String> {
-    let (mut kept, mut rest) = (Vec::new(), words.iter());
+    let mut kept = Vec::new();
+    let mut rest = words.iter();
     while let Some(word) = rest.next() {
         match word.as_str() {
             "--tls" | "--insecure" => (),

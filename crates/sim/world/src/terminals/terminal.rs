@@ -198,8 +198,8 @@ impl Terminal {
             }
             _ => panic!("entry {entry} was queued at a terminal but is not a program"),
         };
-        let (program, journal_index) =
-            (program.numbered_from(self.next_connection), self.record_start(entry, line, cx));
+        let program = program.numbered_from(self.next_connection);
+        let journal_index = self.record_start(entry, line, cx);
         self.running = Some(RunningProgram { entry, journal_index, program });
         self.pass_input(ProgramInput::Start, cx);
     }
@@ -451,6 +451,7 @@ fn batches_ns(batches: SkippedBatches, terminal: HostIx, io: &Io) -> u64 {
         io.addresses.route_connection(io.addresses.ip(terminal), address).map_or(terminal, |it| it.0)
     };
     let trip = |one, other| (io.network.mean_latency(one, other) + io.network.mean_latency(other, one)).0;
-    let (source, target) = (host(batches.source), host(batches.target));
+    let source = host(batches.source);
+    let target = host(batches.target);
     batches.count.saturating_mul(2 * trip(terminal, source) + trip(source, target))
 }

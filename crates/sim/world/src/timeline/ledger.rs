@@ -75,7 +75,8 @@ impl Ledger {
 
     /// Call this when an execution has recorded all its targets.
     pub(crate) fn compare_targets(&mut self, entry: usize) {
-        let (fault, effects) = (self.fault_number(entry), &self.entries[entry]);
+        let fault = self.fault_number(entry);
+        let effects = &self.entries[entry];
         if let [_, .., at_ns] = effects.started_ns[..]
             && effects.latest != effects.previous
         {

@@ -73,7 +73,9 @@ impl Triggers {
         for (entry, PlannedEntry { when, request, predecessors, .. }) in
             (first as u32..).zip(&timeline[first..])
         {
-            if let Some((filter, remaining)) = when.event().filter(|_| request.is_none()) {
+            if let Some((filter, remaining)) = when.event()
+                && request.is_none()
+            {
                 let waiters = self.event_waiters.entry(filter.name.clone()).or_default();
                 waiters.push(EventWaiter { entry, filter, remaining });
             }
@@ -238,7 +240,8 @@ impl EventListener for Triggers {
         if let (Event::Exited { .. } | Event::Crashed | Event::PoweredOff, Some(place)) = (event, place) {
             self.note_process_end(place, &io.plan, schedule);
         }
-        let (name, host) = (event.name(), place.map(host_of));
+        let name = event.name();
+        let host = place.map(host_of);
         if self.event_waiters.contains_key(name) {
             let event = TriggerEvent { name, host, about: event.about(), reason: event.reason() };
             self.count_event(event, hosts, io, schedule);
@@ -283,7 +286,8 @@ impl EventWaiter {
 /// Schedules the next execution of a repeating (`every`) entry, unless that would exceed its limits.
 fn schedule_next_repetition(run: EntryRun, plan: &Plan, schedule: &mut Schedule) {
     let When::Every { every, from, to, times } = &plan[run.entry].when else { return };
-    let (entry, round) = (run.entry as u32, run.round + 1);
+    let entry = run.entry as u32;
+    let round = run.round + 1;
     let at = from.as_nanos().saturating_add(every.as_nanos().saturating_mul(u64::from(round)));
     let is_in_time = to.is_none_or(|to| at <= to.as_nanos()) && at <= plan.until().as_nanos();
     if is_in_time && times.is_none_or(|times| round < times) {

@@ -34,7 +34,10 @@ impl<'a> Members<'a> {
     /// The role of a real server; `None` if it is unreachable. A killed server loses its links at once, while a stopped
     /// or partitioned server counts as reachable until all nodes suspect it.
     pub(super) fn role_if_reachable(self, server: &'a RealServer) -> Option<&'a AnnouncedRole> {
-        let role = server.announced_role().filter(|_| server.has_outgoing_links())?;
+        let role = server.announced_role()?;
+        if !server.has_outgoing_links() {
+            return None;
+        }
         let mut views = self.hosts.running_nodes().filter_map(|(_, node)| node.peer(role.node));
         views.any(|peer| !peer.flags.any(NodeFlags::PFAIL | NodeFlags::FAIL)).then_some(role)
     }

@@ -193,10 +193,12 @@ impl WorldView for At<'_> {
     }
 
     fn has_address(&self, place: Place, address: AddressIx) -> bool {
-        let (Io { registry, addresses, .. }, host) = (self.io, host_of(place));
+        let Io { registry, addresses, .. } = self.io;
+        let host = host_of(place);
         let known = registry.address_of(address);
         let Some(ip) = known.ip.and_then(|ip| registry.resolve(ip)) else { return false };
-        let (own_ip, bus_port) = (addresses.ip(host), addresses.ports(place).bus);
+        let own_ip = addresses.ip(host);
+        let bus_port = addresses.ports(place).bus;
         (ip, known.cport) == (own_ip, bus_port)
             || addresses.route_connection(own_ip, SocketAddr::new(ip, known.cport)) == Some((host, bus_port))
     }

@@ -97,7 +97,8 @@ fn check_converged(view: &dyn WorldView, nodes: &[(Place, &dyn NodeView)]) -> Re
         for subject in node.table() {
             let Some(peer) = node.peer(subject) else { continue };
             if peer.flags.any(NodeFlags::PFAIL | NodeFlags::FAIL | NodeFlags::HANDSHAKE) {
-                let (observer, subject) = (view.place_name(*place), name_of(view, subject));
+                let observer = view.place_name(*place);
+                let subject = name_of(view, subject);
                 return Err(format!("{observer} has {subject} flagged {}", peer.flags));
             }
             beliefs.insert(subject, (peer.flags.any(NodeFlags::MASTER), peer.master, peer.slots));

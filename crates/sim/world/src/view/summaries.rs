@@ -15,7 +15,8 @@ use crate::io::{RealServer, host_of};
 impl<'a> At<'a> {
     /// The tables that translate node and host numbers to node IDs and names.
     pub(crate) fn names(self) -> Names {
-        let (io, node_count) = (self.io, self.io.directory.node_count());
+        let io = self.io;
+        let node_count = self.io.directory.node_count();
         // In the list of names, the real servers come after the simulated nodes.
         let real_place = |node| Some(Place(node_count + io.real_hosts.index_of_node(node)? as u32));
         let node = |node| (io.registry.id(node), io.node_ids.place_of(node).or_else(|| real_place(node)));

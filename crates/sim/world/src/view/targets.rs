@@ -42,7 +42,8 @@ impl EntryRun {
 impl Members<'_> {
     /// The hosts that a target selects now. `*` selects none here; it only has a meaning in a partition.
     pub(crate) fn resolve_target(self, target: &Target, run: EntryRun) -> Vec<HostIx> {
-        let (directory, resolve) = (&self.io().directory, |inner: &Target| self.resolve_target(inner, run));
+        let directory = &self.io().directory;
+        let resolve = |inner: &Target| self.resolve_target(inner, run);
         let named = |name: &str, is_wanted: fn(HostRole) -> bool| {
             Vec::from_iter(directory.find_host(name, is_wanted))
         };
@@ -119,9 +120,12 @@ impl Members<'_> {
         let clients = directory.hosts().filter(|host| matches!(directory.role(*host), HostRole::Client(_)));
         for (spec, client) in self.io().scenario.clients.iter().zip(clients) {
             let near = spec.near.as_ref().and_then(|near| directory.find_node(near)).map(host_of);
-            let Some(near) = near.filter(|_| !resolved.iter().flatten().any(|host| *host == client)) else {
+            let Some(near) = near else {
                 continue;
             };
+            if resolved.iter().flatten().any(|host| *host == client) {
+                continue;
+            }
             for side in resolved.iter_mut().filter(|side| side.contains(&near)) {
                 side.push(client);
             }

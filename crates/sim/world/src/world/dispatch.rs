@@ -55,8 +55,8 @@ impl EventHandler for World {
                 self.io.await_request(entry as usize)
             }
             WorldEvent::PollEntry { entry } => {
-                let (when, view) =
-                    (&self.io.plan[entry as usize].when, At::new(&self.hosts, &self.clients, &self.io, now));
+                let when = &self.io.plan[entry as usize].when;
+                let view = At::new(&self.hosts, &self.clients, &self.io, now);
                 self.triggers.poll_entry(entry, when, view, schedule);
             }
             WorldEvent::EndFault { fault } => {

@@ -47,7 +47,8 @@ fn the_fast_paths_change_no_run_in_any_version() {
         for until_ms in (100..=scenario.until.as_millis()).step_by(100) {
             let [fast, general] = [&mut fast, &mut general].map(|engine| {
                 engine.run_until(Nanos(until_ms * 1_000_000));
-                let (progress, world) = ((engine.handled(), engine.fingerprint()), engine.parts().0);
+                let progress = (engine.handled(), engine.fingerprint());
+                let world = engine.parts().0;
                 (progress, world.take_records(), world.take_operations())
             });
             assert!(fast == general, "{name}: the runs diverge in the 100 ms before {until_ms} ms");

@@ -79,8 +79,10 @@ impl Search {
 
     fn early_end(&self, index: usize) -> Option<(&Arc<Suite>, Option<usize>)> {
         // A restarted command prints its results again.
-        let (suite, counts) =
-            self.suite.as_ref().filter(|_| self.injections[index][0].fault != Fault::Killed)?;
+        let (suite, counts) = self.suite.as_ref()?;
+        if self.injections[index][0].fault == Fault::Killed {
+            return None;
+        }
         Some((suite, counts[index]))
     }
 }
@@ -97,7 +99,8 @@ fn has_unserved_hit(run: &Observed) -> bool {
 /// By the number of a request: when the last one that can see any of its keys has ended, in ns.
 fn last_uses(application: &Application) -> BTreeMap<u64, u64> {
     // For each node the last use of each key before its next deletion. The key `None` stands for all others.
-    let (mut of_requests, mut nodes) = (BTreeMap::new(), BTreeMap::<_, BTreeMap<Option<&[u8]>, u64>>::new());
+    let mut of_requests = BTreeMap::new();
+    let mut nodes = BTreeMap::<_, BTreeMap<Option<&[u8]>, u64>>::new();
     for call in Vec::from_iter(calls(application)).iter().rev().filter(|call| call.has_result()) {
         let last_use =
             |key| nodes.values().filter_map(|uses| uses.get(&Some(key)).or(uses.get(&None)).copied()).max();

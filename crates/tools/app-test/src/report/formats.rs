@@ -29,8 +29,8 @@ impl Report<'_> {
                 .iter()
                 .map(|(fault, kind)| json!({ "fault": fault.word(), "kind": self.outline.kinds[*kind] }));
             let result = self.results.get(&index);
-            let (outcome, finding) =
-                (result.map(InjectionResult::word), result.and_then(|it| Some(&it.failure()?.id)));
+            let outcome = result.map(InjectionResult::word);
+            let finding = result.and_then(|it| Some(&it.failure()?.id));
             let mut run =
                 json!({ "faults": Value::from_iter(faults), "outcome": outcome, "finding": finding });
             if let Some(rule) = result.and_then(|it| it.failure()?.rule.as_deref()) {

@@ -114,10 +114,8 @@ impl Report<'_> {
     }
 
     pub(super) fn head(&self) -> String {
-        let (requests, kinds) = (
-            counted_with_commas(self.outline.requests, "request"),
-            counted(self.outline.kinds.len(), "kind"),
-        );
+        let requests = counted_with_commas(self.outline.requests, "request");
+        let kinds = counted(self.outline.kinds.len(), "kind");
         let pairs = self.results.keys().filter(|index| self.outline.injections[**index].len() > 1).count();
         let singles = counted(self.results.len() - pairs, "run");
         format!(
@@ -204,7 +202,8 @@ impl Report<'_> {
     pub(super) fn notes(&self, layout: Layout) -> Vec<String> {
         let mut notes = Vec::new();
         if let Some((index, why)) = self.errors().next() {
-            let (runs, when) = (counted(self.errors().count(), "run"), self.outline.describe(index));
+            let runs = counted(self.errors().count(), "run");
+            let when = self.outline.describe(index);
             notes.push(format!("not judged: {runs}, such as when {when}: {why}"));
         }
         if self.results.len() == self.outline.injection_count() && !self.outline.is_repeat {

@@ -123,7 +123,8 @@ impl Transcript<'_> {
             self.lines.iter().enumerate().filter_map(|(at, line)| Some((at, line, runner.mark(&line.text)?)));
         let test = |(at, &Line { start, end, .. }, mark): (usize, &Line, Mark<'_>)| {
             let Mark::Passed(name) = mark else { return None };
-            let (earliest_ns, printed_ns) = (self.time_of(start), self.time_of(end - 1));
+            let earliest_ns = self.time_of(start);
+            let printed_ns = self.time_of(end - 1);
             Some((at, Test { name: name.to_owned(), earliest_ns, printed_ns, end }))
         };
         marked.map(test).collect()
@@ -131,7 +132,8 @@ impl Transcript<'_> {
 
     fn pytest(&self) -> Option<Vec<Test>> {
         self.results(Runner::Pytest)?;
-        let (mut ends, mut total) = (Vec::new(), 0);
+        let mut ends = Vec::new();
+        let mut total = 0;
         for Line { text, start, .. } in &self.lines {
             let totals = pytest_totals(text).unwrap_or_default();
             let ran = totals.iter().filter(|(_, what)| ["passed", "xfailed", "xpassed"].contains(what));
@@ -240,7 +242,10 @@ impl Transcript<'_> {
         };
         let rounding_ns = if runner == Runner::Vitest { MS } else { 0 };
         // The times of the last two groups of results, the earliest end of their tests, and the last one's indentation.
-        let (mut groups_ns, mut busy_ns, mut last_depth, mut tests) = ([0, 0], 0, 0, Vec::new());
+        let mut groups_ns = [0, 0];
+        let mut busy_ns = 0;
+        let mut last_depth = 0;
+        let mut tests = Vec::new();
         for (at, mut test) in self.results(runner)? {
             let line = &self.lines[at].text;
             let fields =

@@ -17,7 +17,8 @@ fn suite(output: &str, gap_ms: u64) -> Option<Arc<Suite>> {
 /// The number of writes after which a run ends that has its fault in the second of these seconds, and its status.
 fn end(calm: &str, output: &str) -> Option<(usize, i32)> {
     let suite = suite(calm, 1_000).expect(calm);
-    let (mut watch, mut position) = (suite.watch(suite.results_covering(1_500_000_000)), 0);
+    let mut watch = suite.watch(suite.results_covering(1_500_000_000));
+    let mut position = 0;
     output.split('|').zip(1..).find_map(|(text, count)| {
         let status = watch.read(position, text.as_bytes());
         assert_eq!(watch.read(position, text.as_bytes()), status);

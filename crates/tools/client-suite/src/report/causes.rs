@@ -67,7 +67,8 @@ impl Report<'_> {
     }
 
     fn key<'a>(&'a self, result: &TestResult, finding: &'a Finding) -> Key<'a> {
-        let (greeting, workload) = (&self.results.greeting, result.test.workload);
+        let greeting = &self.results.greeting;
+        let workload = result.test.workload;
         if let Some(remedy) = greeting.remedy(result, finding) {
             return Key::Remedy(remedy);
         }

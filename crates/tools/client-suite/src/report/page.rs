@@ -28,7 +28,8 @@ pre { white-space: pre-wrap; padding: .6rem; background: var(--shade); font-size
 impl Report<'_> {
     /// The report as an HTML file.
     pub fn page(&self) -> String {
-        let (client, conclusion) = (text(&self.client()), self.conclusion());
+        let client = text(&self.client());
+        let conclusion = self.conclusion();
         let conclusion: Vec<String> = conclusion.iter().rev().map(|line| text(line)).collect();
         let options = self.results.greeting.options.as_deref().unwrap_or("the defaults");
         let mut told: Vec<_> = self.results.tests.iter().enumerate().collect();
@@ -67,7 +68,8 @@ impl Report<'_> {
                 None => "<td title=\"not run\">-</td>".to_owned(),
                 Some((_, Outcome::Passed)) => "<td class=\"passed\">ok</td>".to_owned(),
                 Some((index, outcome)) => {
-                    let (name, word) = (outcome.name(), outcome.cell());
+                    let name = outcome.name();
+                    let word = outcome.cell();
                     format!("<td class=\"{name}\" title=\"{name}\"><a href=\"#test-{index}\">{word}</a></td>")
                 }
             };

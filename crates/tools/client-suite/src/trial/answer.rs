@@ -66,7 +66,8 @@ impl Expected {
         }
         let wrong =
             |right: &str| Answer::Wrong(format!("{} instead of {right}", shortened(&reply.to_string())));
-        let (word, list) = (text(reply), reply.as_array());
+        let word = text(reply);
+        let list = reply.as_array();
         match self {
             Expected::ValueOfReplica(_) | Expected::Element(_) if reply.is_null() => Answer::Empty,
             Expected::Nothing if reply.is_null() => Answer::Right,

@@ -96,7 +96,8 @@ impl Client {
         session: &mut Session<'_>,
         limit: Duration,
     ) -> Result<Option<Trouble>, Stop> {
-        let (end, mut error) = (session.log.now() + limit, None);
+        let end = session.log.now() + limit;
+        let mut error = None;
         while !self.exists() {
             let began_in_fault = self.state == State::Starting;
             let Some(trouble) = self.try_to_connect(session, end.saturating_sub(session.log.now()))? else {

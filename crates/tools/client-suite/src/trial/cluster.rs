@@ -52,7 +52,8 @@ impl Cluster {
         open: OpenCluster<'_>,
         workload: Workload,
     ) -> Result<Cluster, String> {
-        let (mut scenario, mut handshake) = (scenario.clone(), Vec::new());
+        let mut scenario = scenario.clone();
+        let mut handshake = Vec::new();
         if workload == Workload::Password {
             handshake.push(Command::new(["AUTH", PASSWORD]));
             let settings = ["requirepass", "masterauth"].map(|name| (name.to_owned(), PASSWORD.to_owned()));
@@ -175,10 +176,11 @@ impl Cluster {
     fn ask(&mut self, node: &str, command: Command) -> Option<Reply> {
         // The events of other connections would get lost here.
         self.reconnect();
-        let (commands, mut replies) = ([self.handshake.clone(), vec![command]].concat(), Vec::new());
+        let commands = [self.handshake.clone(), vec![command]].concat();
+        let mut replies = Vec::new();
         let simulation = self.gateway.simulation_mut();
-        let (connection, end) =
-            (simulation.open(self.host, node).ok()?, simulation.now().as_millis() + REPLY_LIMIT_MS);
+        let connection = simulation.open(self.host, node).ok()?;
+        let end = simulation.now().as_millis() + REPLY_LIMIT_MS;
         while replies.len() < commands.len() && simulation.now().as_millis() < end && simulation.step() {
             for received in
                 simulation.received(self.host).into_iter().filter(|it| it.connection() == connection)

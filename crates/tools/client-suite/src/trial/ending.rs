@@ -162,7 +162,8 @@ impl Trial<'_> {
 
     /// Looks whether the nodes got what the workload stands for.
     fn check_commands(&mut self) -> Result<(), Stop> {
-        let (nodes, masters) = (self.session.cluster.activity(), self.session.cluster.masters());
+        let nodes = self.session.cluster.activity();
+        let masters = self.session.cluster.masters();
         let reads_of_replicas = load::count(nodes.iter().filter(|node| !masters.contains(&node.node)), "GET");
         match self.test.workload {
             Workload::Transactions if load::count(&nodes, "INCRBY") > load::count(&nodes, "MULTI") => {
@@ -206,7 +207,8 @@ impl Trial<'_> {
         self.session.log.tell("the client is closed".to_owned());
         self.client.close(&mut self.session, self.conditions.limit)?;
         self.place.leave();
-        let (time, closed_at) = (seconds(CLOSING_TIME), self.session.log.now());
+        let time = seconds(CLOSING_TIME);
+        let closed_at = self.session.log.now();
         if let Some(leak) = self.lasting_leak(&|leftovers, nodes| leftovers.after_close(nodes, &time))? {
             let left_open = self.client.leftovers().others_by_node(&self.session.cluster.activity());
             self.left_open = left_open.iter().copied().max().unwrap_or(0);

@@ -83,8 +83,8 @@ mod tests {
 
     #[test]
     fn no_other_error_in_a_pipeline_hides_a_mistake() {
-        let (timeout, mistake) =
-            (json!({ "error": "TimeoutError: x" }), json!({ "error": "AttributeError: y" }));
+        let timeout = json!({ "error": "TimeoutError: x" });
+        let mistake = json!({ "error": "AttributeError: y" });
         let finding = in_answer("a pipeline", &Ok(json!([timeout, mistake, timeout]))).expect("a failure");
         assert!(finding.is_failure && finding.text.ends_with("AttributeError: y"), "{finding:?}");
         assert_eq!(in_answer("a pipeline", &Ok(json!([timeout, "AttributeError: a value", null]))), None);

@@ -40,7 +40,8 @@ impl Progress {
     /// successes, because a busy machine causes both. Without concurrency, a request of another lane even holds up this one.
     /// But nothing excuses errors without any success.
     pub(super) fn still_fails(&self, is_concurrent: bool) -> bool {
-        let (has_failed, has_succeeded) = (self.last_error.is_some(), self.successes > 0);
+        let has_failed = self.last_error.is_some();
+        let has_succeeded = self.successes > 0;
         match (self.late_errors, self.late_successes) {
             (0, 0) if is_concurrent => has_failed || !has_succeeded,
             (0, 0) => has_failed && !has_succeeded,

@@ -14,7 +14,8 @@ const SUBSCRIBING: [&str; 3] = ["SUBSCRIBE", "SSUBSCRIBE", "PSUBSCRIBE"];
 impl Trial<'_> {
     /// Leaves the client unused for longer than its timeout.
     pub(super) fn stay_quiet(&mut self) -> Result<(), Stop> {
-        let (start, timeout) = (Instant::now(), self.session.traffic.timeout());
+        let start = Instant::now();
+        let timeout = self.session.traffic.timeout();
         let before = self.session.cluster.activity();
         self.session.stay_idle(timeout + SILENCE)?;
         // An earlier fault or a change of channels is a reason to subscribe.

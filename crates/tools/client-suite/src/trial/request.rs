@@ -45,7 +45,8 @@ pub(super) struct Interference {
 impl Request {
     /// The request with the number `id`, which is the `turn`th on these tags. Most workloads have only one tag.
     pub(super) fn new(workload: Workload, tags: &[&str], id: u64, turn: u64) -> Request {
-        let (tag, increment) = (tags[0], LEAST_INCREMENT + id);
+        let tag = tags[0];
+        let increment = LEAST_INCREMENT + id;
         let key = new_key(tag, id);
         let request = |title: &str, fields, expected| Request { fields, title: title.to_owned(), expected };
         match workload {
@@ -184,7 +185,8 @@ pub(super) fn judge_new_value(id: u64, value: &str) -> Answer {
 /// Every second one has a conflict, and half of those are abandoned. A WATCH that such a one leaves on its connection
 /// aborts a later transaction.
 fn watch(tag: &str, id: u64, turn: u64) -> Request {
-    let (key, (write, written)) = (new_key(tag, id), write(tag, id));
+    let key = new_key(tag, id);
+    let (write, written) = write(tag, id);
     let (commands, pause_ms, expected) = match turn % 4 {
         0 => (json!([["GET", key]]), WATCH_PAUSE_MS, Expected::Unchanged(key.clone())),
         2 => (json!([]), WATCH_PAUSE_MS, Expected::Unchanged(key.clone())),
@@ -214,7 +216,9 @@ fn multi_get(tags: &[&str], id: u64, turn: u64) -> Request {
 /// A command without a key may go to any shard, so only a lane with all tags has those. It also has the only large
 /// request, which keeps the adapter's pipe from filling up.
 fn raw_command(tags: &[&str], id: u64, turn: u64) -> Request {
-    let (key, increment, text) = (new_key(tags[0], id), LEAST_INCREMENT + id, format!("text {id}"));
+    let key = new_key(tags[0], id);
+    let increment = LEAST_INCREMENT + id;
+    let text = format!("text {id}");
     let (key, args, expected) = match if tags.len() > 1 { turn % 4 } else { 0 } {
         0 => (
             Some(&key),

@@ -224,13 +224,15 @@ impl Traffic {
                 self.publish(index, adapter.next_number(), cluster);
             } else if self.is_concurrent || adapter.is_idle() {
                 let id = adapter.next_number();
-                let (request, lane) = (self.next_request(index, id), &mut self.lanes[index]);
+                let request = self.next_request(index, id);
+                let lane = &mut self.lanes[index];
                 lane.due = now + PAUSE;
                 adapter.send(id, request.fields.clone());
                 if request.needs_result() {
                     adapter.require_result(id);
                 }
-                let (count, is_seamless) = (self.count, self.rules.is_seamless);
+                let count = self.count;
+                let is_seamless = self.rules.is_seamless;
                 let interfere_at = request.interference().map(|it| now + it.delay);
                 lane.pending =
                     Some(Pending { id, request, sent: Instant::now(), count, is_seamless, interfere_at });
@@ -276,7 +278,8 @@ impl Traffic {
         else {
             return;
         };
-        let (is_refused, unclean) = (result.is_err(), mistake::in_answer(&pending.request.title, &result));
+        let is_refused = result.is_err();
+        let unclean = mistake::in_answer(&pending.request.title, &result);
         self.has_met_conflict |= result.as_ref().is_ok_and(|reply| pending.request.has_met_conflict(reply));
         let answer = pending.request.judge(result);
         self.has_cancelled |= pending.request.is_cancelled() && answer == Answer::Empty;
@@ -286,7 +289,8 @@ impl Traffic {
         self.has_timed_out |= may_have_timed_out;
         let is_seamless = pending.is_seamless && (is_redirect || !may_have_timed_out);
         let request = Some(pending.reference());
-        let (title, lane) = (&pending.request.title, &mut self.lanes[index]);
+        let title = &pending.request.title;
+        let lane = &mut self.lanes[index];
         let error = match &answer {
             Answer::Error(error) => Some(error.clone()),
             Answer::Aborted => Some("it is aborted although its own key has not changed".to_owned()),

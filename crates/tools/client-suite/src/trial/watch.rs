@@ -14,8 +14,8 @@ impl Trial<'_> {
     pub(super) fn check_watch_across_move(&mut self) -> Result<(), Stop> {
         self.rest()?;
         let id = self.session.adapter.next_number();
-        let (request, key) =
-            (Request::new(Workload::Watches, &[self.target], id, 0), new_key(self.target, id));
+        let request = Request::new(Workload::Watches, &[self.target], id, 0);
+        let key = new_key(self.target, id);
         let change = json!({ "node": "it", "argv": ["SET", key, value_of(&key)] });
         self.session.log.tell("a watched key changes, and its slot moves before MULTI".to_owned());
         self.session.give(&[

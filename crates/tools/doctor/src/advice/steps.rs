@@ -95,7 +95,8 @@ impl Adviser<'_> {
 
     /// The command whose output tells the user whether to continue after a step.
     fn confirmation(self, step: &Step) -> Option<String> {
-        let (commands, entry) = (Commands(self.0), self.0.entry_node().unwrap_or(0));
+        let commands = Commands(self.0);
+        let entry = self.0.entry_node().unwrap_or(0);
         Some(match step {
             Step::Force(node) | Step::Takeover(node) => commands.at(*node, "ROLE | head -n 1"),
             Step::CountSlots(_) => commands.at(entry, "CLUSTER INFO | grep cluster_slots_assigned"),
@@ -118,7 +119,8 @@ impl Adviser<'_> {
                 "Let all nodes reach each other's client port and bus port, in both directions.".to_owned()
             }
             Step::BlockOldAddress { replica, master } => {
-                let (replica, master) = (state.name(*replica), state.name(*master));
+                let replica = state.name(*replica);
+let master = state.name(*master);
                 format!(
                     "Block connections from {replica} to the old address of {master}, for example with a firewall rule. \
                      The address is in {replica}'s nodes.conf, and another server listens there now. Without the block, \
@@ -231,7 +233,10 @@ impl Adviser<'_> {
 
     /// A node that hears nobody cannot show whether the others have moved.
     fn new_addresses(self) -> Option<Instruction> {
-        let entry = self.0.entry_node().filter(|_| !self.0.views.iter().any(|view| view.hears_others()))?;
+        let entry = self.0.entry_node()?;
+        if self.0.views.iter().any(|view| view.hears_others()) {
+            return None;
+        }
         Some(Instruction {
             text:
                 "Or, if they already run at new addresses, as pods do after a restart, send CLUSTER MEET for \

@@ -211,10 +211,12 @@ fn add_forgotten_masters(nodes: &mut Vec<KnownNode>, views: &[RecordedView]) {
     // With more orphans than gaps, some are of one shard.
     for shard in orphans.chunks(orphans.len().div_ceil(gaps.len()).max(1)) {
         let replica = nodes[shard[0]].clone();
-        let (id, host, status) =
-            (replica.master.unwrap_or(replica.id.derived()), String::new(), Status::Replaced);
+        let id = replica.master.unwrap_or(replica.id.derived());
+        let host = String::new();
+        let status = Status::Replaced;
         shard.iter().for_each(|orphan| nodes[*orphan].master = Some(id));
-        let (master, view) = (None, None);
+        let master = None;
+        let view = None;
         nodes.push(KnownNode {
             id,
             host,

@@ -52,7 +52,8 @@ impl ClusterState {
             return SlotSet::empty();
         }
         let marks = || self.open_slots.iter().filter(|mark| !mark.is_source);
-        let (imported, unowned) = (marks().map(|mark| mark.slot).collect::<SlotSet>(), self.unowned_slots());
+        let imported = marks().map(|mark| mark.slot).collect::<SlotSet>();
+        let unowned = self.unowned_slots();
         let is_replaced = |owner: &usize| {
             let owner = &self.nodes[*owner];
             owner.slots.without(&imported).is_empty()

@@ -16,7 +16,8 @@ const SAME_MOMENT_MS: i64 = 600_000;
 
 /// The views of each cluster, the largest first. Nodes that know only themselves count towards the largest.
 pub(super) fn clusters(views: Vec<RecordedView>) -> Vec<Vec<RecordedView>> {
-    let (mut joined, mut first_views) = (UnionFind::new(views.len()), BTreeMap::new());
+    let mut joined = UnionFind::new(views.len());
+    let mut first_views = BTreeMap::new();
     for (index, view) in views.iter().enumerate() {
         for line in &view.nodes {
             joined.union(*first_views.entry(line.id).or_insert(index), index);
@@ -92,7 +93,8 @@ pub(super) fn doubt_completeness(views: &mut [RecordedView]) -> Option<String> {
 }
 
 fn latest_of_each_node(all: &[RecordedView], notes: &mut Vec<String>) -> Vec<RecordedView> {
-    let (mut views, mut positions) = (Vec::<RecordedView>::new(), BTreeMap::new());
+    let mut views = Vec::<RecordedView>::new();
+    let mut positions = BTreeMap::new();
     for view in all {
         let Some(me) = view.me() else { continue };
         let position = *positions.entry(me.id).or_insert(views.len());

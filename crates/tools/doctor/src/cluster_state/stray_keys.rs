@@ -36,8 +36,10 @@ pub(super) fn find(nodes: &[KnownNode], views: &[RecordedView], open_slots: &[Op
         incoming.entry(mark.peer).or_insert_with(SlotSet::empty).insert(mark.slot);
     }
     let of_node = |(node, known): (usize, &KnownNode)| {
-        let (all, mut counts) =
-            views[known.view?].info.foreign_keys().filter(|_| !known.is_outside && !known.is_replica)?;
+        let (all, mut counts) = views[known.view?].info.foreign_keys()?;
+        if known.is_outside || known.is_replica {
+            return None;
+        }
         let hidden = all.saturating_sub(counts.values().sum());
         counts.retain(|slot, _| incoming.get(&known.id).is_none_or(|slots| !slots.contains(*slot)));
         (hidden > 0 || !counts.is_empty()).then_some(StrayKeys { node, counts, hidden })

@@ -156,7 +156,8 @@ fn leave_script(state: &ClusterState, master: usize) -> Option<Instruction> {
     let offset = |replica: &usize| state.info(*replica).and_then(|info| info.offset);
     let filled = state.running_replicas(master).into_iter().filter(|replica| state.keys(*replica) > Some(0));
     let replica = filled.max_by_key(offset)?;
-    let (name, heir) = (state.name(master), state.name(replica));
+    let name = state.name(master);
+    let heir = state.name(replica);
     Some(Instruction {
         purpose: Purpose::Step,
         text: format!(

@@ -25,7 +25,8 @@ pub(crate) fn lost_in_one_view(state: &ClusterState) -> Vec<usize> {
 pub(super) fn unconfirmed_losses(state: &ClusterState) -> Vec<Fault> {
     let commands = Commands(state);
     let of_master = |master: usize| {
-        let (name, id) = (state.name(master), state.nodes[master].id);
+        let name = state.name(master);
+        let id = state.nodes[master].id;
         let viewer = state.select(|node| node.view.is_some()).pop().or(state.entry_node())?;
         let mut others = state.running_replicas(master).into_iter().chain(state.select(|node| node.runs()));
         let second = others.find(|node| *node != viewer)?;
@@ -56,17 +57,21 @@ pub(super) fn unconfirmed_losses(state: &ClusterState) -> Vec<Fault> {
 
 /// The fault of a replica that dials another address than the one at which it hears its master on the cluster bus.
 pub(super) fn stale_master_address(state: &ClusterState, replica: usize) -> Option<Fault> {
-    let (view, id) = (state.view_of(replica)?, state.nodes[replica].master?);
+    let view = state.view_of(replica)?;
+    let id = state.nodes[replica].master?;
     let line = view.node(id).filter(|line| view.hears(line) && line.master.is_none())?;
-    let (ip, port) =
-        (view.info.field("master_host")?.parse::<IpAddr>().ok()?, view.info.number("master_port")?);
-    let (listed_ip, is_up) = (line.ip.parse::<IpAddr>().ok()?, view.info.is_link_up?);
+    let ip = view.info.field("master_host")?.parse::<IpAddr>().ok()?;
+    let port = view.info.number("master_port")?;
+    let listed_ip = line.ip.parse::<IpAddr>().ok()?;
+    let is_up = view.info.is_link_up?;
     let is_same_ip = ip.to_canonical() == listed_ip.to_canonical();
     // A table shows only one of the plain port and the TLS port.
     if is_same_ip && (is_up || port == u64::from(line.port)) {
         return None;
     }
-    let (name, master, commands) = (state.name(replica), state.name_of(id), Commands(state));
+    let name = state.name(replica);
+    let master = state.name_of(id);
+    let commands = Commands(state);
     let result = match (is_up, is_same_ip) {
         (true, _) => {
             format!("Its link is up, so it copies another server, unless {master} has both addresses")

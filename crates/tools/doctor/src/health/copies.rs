@@ -48,14 +48,18 @@ pub(crate) fn may_have_only_copy(state: &ClusterState, replica: usize) -> bool {
 
 pub(super) fn only_copies(state: &ClusterState) -> Vec<Fault> {
     let of_replica = |(replica, _)| {
-        let master = unlinked_master(state, replica).filter(|_| may_have_only_copy(state, replica))?;
+        let master = unlinked_master(state, replica)?;
+        if !may_have_only_copy(state, replica) {
+            return None;
+        }
         let keys = |node: usize| {
             state.keys(node).map_or("an unknown number".to_owned(), |it| counted(it as usize, "key"))
         };
         let foreign = keys_of_other_shards(state, replica).filter(|keys| *keys > 0).map(|keys| {
             format!(". {keys} of the replica's are in other slots than the master's: it seems to come from another shard")
         });
-        let (name, of_master) = (state.name(replica), state.name(master));
+        let name = state.name(replica);
+        let of_master = state.name(master);
         Some(Fault {
             text: format!(
                 "the replication link of {name} is down, and it may have keys that its master lacks: {name} has {}, \
@@ -85,7 +89,8 @@ pub(super) fn only_copies(state: &ClusterState) -> Vec<Fault> {
 /// A promotion is offered only for the node of the shard that has the most keys, and only if they are known to be of that
 /// shard: a new master may delete all others.
 fn choice_of_copy(state: &ClusterState, replica: usize, master: usize) -> Instruction {
-    let (name, of_master) = (state.name(replica), state.name(master));
+    let name = state.name(replica);
+    let of_master = state.name(master);
     let fullest =
         state.running_replicas(master).into_iter().rev().chain([master]).max_by_key(|it| state.keys(*it));
     let is_loading = state.nodes[master].silence == Some(Silence::Loading)
@@ -116,7 +121,10 @@ pub(super) fn broken_links(state: &ClusterState) -> Vec<Fault> {
         if let Some(fault) = stale_master_address(state, replica) {
             return Some(fault);
         }
-        let master = unlinked_master(state, replica).filter(|_| !may_have_only_copy(state, replica))?;
+        let master = unlinked_master(state, replica)?;
+        if may_have_only_copy(state, replica) {
+            return None;
+        }
         let is_heard = state
             .view_of(replica)
             .is_some_and(|view| view.node(state.nodes[master].id).is_some_and(|it| view.hears(it)));
@@ -124,7 +132,8 @@ pub(super) fn broken_links(state: &ClusterState) -> Vec<Fault> {
             return None;
         }
         unlinked.push(replica);
-        let (name, master) = (state.name(replica), state.name(master));
+        let name = state.name(replica);
+        let master = state.name(master);
         let text = match info.number("master_sync_in_progress") {
             Some(1) => format!(
                 "{name} is in a full sync with {master}, and does not have its latest writes until that ends"
@@ -163,7 +172,8 @@ pub(super) fn replica_marks(state: &ClusterState) -> Vec<Fault> {
             parts.extend((!slots.is_empty()).then(|| format!("{} as {word}", slots_text(&slots))));
             all = all.union(&slots);
         }
-        let (name, of_master) = (state.name(replica), state.name(master));
+        let name = state.name(replica);
+        let of_master = state.name(master);
         let text = format!(
             "the replica {name} marks {}, and its master {of_master} does not. After a failover, that slot would be open",
             joined(&parts, "and")
@@ -192,14 +202,15 @@ fn marked_slots(marks: &[(Slot, NodeId)]) -> SlotSet {
 
 /// Keys outside a master's slots whose slots are unknown. Where they are known, a simulated repair moves them.
 pub(super) fn hidden_keys(state: &ClusterState) -> Vec<Fault> {
-    let (masters, mut faults) = (state.masters(), Vec::new());
+    let masters = state.masters();
+    let mut faults = Vec::new();
     for stray in state.stray_keys.iter().filter(|stray| stray.hidden > 0) {
         let name = state.name(stray.node);
         let danger = format!("{name} may delete these keys when it restarts, or is replaced by a replica.");
         let mut remedy = vec![Instruction::danger(&danger)];
         // The keys of slots without an owner appear when the repair gives these slots to the node.
-        if let Some(other) =
-            masters.iter().find(|it| **it != stray.node).filter(|_| state.unowned_slots().is_empty())
+        if let Some(other) = masters.iter().find(|it| **it != stray.node)
+            && state.unowned_slots().is_empty()
         {
             let marks = state.open_slots.iter().filter(|mark| mark.node == stray.node);
             let open: String = marks.map(|mark| format!(" {} ", mark.slot.number())).collect();

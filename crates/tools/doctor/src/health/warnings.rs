@@ -118,8 +118,12 @@ fn has_lagging_replica(info: &ServerInfo) -> bool {
 
 /// The two counts are not of the same moment, so only a tenth of the keys, and a hundred, is a difference.
 fn short_replica(state: &ClusterState, replica: usize, info: &ServerInfo) -> Option<String> {
-    let master = state.index_of(state.nodes[replica].master?).filter(|_| info.is_link_up == Some(true))?;
-    let (own, its) = (info.keys?, state.keys(master)?);
+    let master = state.index_of(state.nodes[replica].master?)?;
+    if info.is_link_up != Some(true) {
+        return None;
+    }
+    let own = info.keys?;
+    let its = state.keys(master)?;
     (its.saturating_sub(own) > (its / 10).max(100)).then(|| {
         format!(
             "{} has {}, but its master {} has {its}: unless they were just being written, a failover would lose the rest",
@@ -132,7 +136,8 @@ fn short_replica(state: &ClusterState, replica: usize, info: &ServerInfo) -> Opt
 
 /// Differences that are no fault yet, because the masters agree or the setting refuses no write.
 fn differences(state: &ClusterState) -> Vec<String> {
-    let (masters, members) = (state.masters(), state.select(|node| node.runs() && !node.is_outside));
+    let masters = state.masters();
+    let members = state.select(|node| node.runs() && !node.is_outside);
     let limits = WRITE_LIMITS.into_iter().filter(|name| different_setting(state, &masters, name).is_none());
     let names = limits.chain(["cluster-node-timeout", "cluster-require-full-coverage"]);
     let mut sentences: Vec<String> =

@@ -180,7 +180,8 @@ impl Subject<'_> {
     }
 
     fn text(&self, reason: Refusal, refuses: bool) -> String {
-        let (name, info) = (self.name, self.info);
+        let name = self.name;
+        let info = self.info;
         let is_tested = |code: &str| info.field("rcsim_write_test").is_some_and(|test| test.contains(code));
         match reason {
             Refusal::FailedSave if !refuses => {

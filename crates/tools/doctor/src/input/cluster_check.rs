@@ -12,7 +12,10 @@ use crate::view::{RecordedView, Source, summary_line};
 pub(super) fn view(lines: &mut [Line]) -> Option<RecordedView> {
     let mut view = RecordedView { source: Source::Check, ..RecordedView::default() };
     // `create` lists its plan in the same form, before the nodes have met.
-    let (mut is_plan, mut has_heading, mut has_end, mut replicas) = (false, false, false, 0);
+    let mut is_plan = false;
+    let mut has_heading = false;
+    let mut has_end = false;
+    let mut replicas = 0;
     let mut listed = BTreeSet::new();
     for line in lines.iter_mut().filter(|line| !line.is_used) {
         let text = line.text.replace(['*', '`'], "");
@@ -50,7 +53,8 @@ fn read_line(text: &str, view: &mut RecordedView, listed: &mut BTreeSet<NodeId>)
     let words: Vec<&str> = text.split_whitespace().collect();
     let after = |mark: &[&str]| words.iter().position(|word| mark.contains(word)).map(|at| &words[at..]);
     if let Some([role, own, address, ..]) = after(&["M:", "S:"]) {
-        let (id, (host, port)) = (id(own)?, host_and_port(address.split('@').next()?)?);
+        let id = id(own)?;
+        let (host, port) = host_and_port(address.split('@').next()?)?;
         let flags = if *role == "M:" { NodeFlags::MASTER } else { NodeFlags::SLAVE };
         if !listed.insert(id) {
             view.nodes.retain(|node| node.id != id);

@@ -115,7 +115,10 @@ fn completed(text: String, following: &[String]) -> Option<(String, usize)> {
     if is_whole(&fields(&text)) {
         return Some((text, 0));
     }
-    let (next, rest) = following.split_first().filter(|_| fields(&text).len() <= FIELDS)?;
+    let (next, rest) = following.split_first()?;
+    if fields(&text).len() > FIELDS {
+        return None;
+    }
     let mut joints = ["", " "].into_iter();
     joints
         .find_map(|joint| completed(format!("{text}{joint}{next}"), rest))
@@ -198,7 +201,8 @@ fn node(words: &[&str]) -> Result<NodeRecord, String> {
     if host.len() > LONGEST_HOST {
         return Err(format!("the host has more than {LONGEST_HOST} characters"));
     }
-    let (flags, rest) = (words[2].to_lowercase(), words[3..FIELDS + slots].join(" "));
+    let flags = words[2].to_lowercase();
+    let rest = words[3..FIELDS + slots].join(" ");
     let line = format!("{} {ports} {flags} {rest}", words[0]);
     let mut node = SavedNode::parse(line.as_bytes()).map_err(|why| why.to_string())?;
     node.ip = host.to_owned();

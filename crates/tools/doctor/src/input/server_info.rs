@@ -67,7 +67,8 @@ pub(crate) struct ServerInfo {
 impl ServerInfo {
     pub(super) fn read(lines: &[Line]) -> ServerInfo {
         let texts: Vec<&str> = lines.iter().map(|line| line.text.trim()).collect();
-        let (mut fields, mut is_ambiguous) = (health_settings(&texts), false);
+        let mut fields = health_settings(&texts);
+        let mut is_ambiguous = false;
         for (name, value) in texts.iter().filter_map(|text| name_and_value(text)) {
             is_ambiguous |= SINGLE_FIELDS.contains(&name) && fields.contains_key(name);
             fields.entry(name.to_owned()).or_insert_with(|| value.to_owned());
@@ -96,7 +97,9 @@ impl ServerInfo {
 
     /// The replies of several nodes, one after the other: the next one begins where a field comes again.
     pub(super) fn read_several(lines: &[Line]) -> Vec<ServerInfo> {
-        let (mut infos, mut start, mut seen) = (Vec::new(), 0, BTreeSet::new());
+        let mut infos = Vec::new();
+        let mut start = 0;
+        let mut seen = BTreeSet::new();
         for (index, line) in lines.iter().enumerate() {
             let Some((name, _)) = name_and_value(line.text.trim()) else { continue };
             if !seen.insert(name) {
@@ -168,7 +171,10 @@ impl ServerInfo {
     /// The number of keys in slots that the node's shard neither owns nor imports, and the number in each such slot as far
     /// as the server shows it (DV-120). `None` during an atomic slot migration, whose keys would be among them.
     pub(crate) fn foreign_keys(&self) -> Option<(u64, BTreeMap<Slot, u64>)> {
-        let all = self.number("rcsim_foreign_keys").filter(|_| !self.is_migrating_atomically())?;
+        let all = self.number("rcsim_foreign_keys")?;
+        if self.is_migrating_atomically() {
+            return None;
+        }
         let mut slots: BTreeMap<Slot, u64> = BTreeMap::new();
         for pair in self.field("rcsim_foreign_slots").unwrap_or_default().split_terminator(',') {
             let (slot, keys) = pair.split_once('=')?;

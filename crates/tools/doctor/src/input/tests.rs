@@ -107,7 +107,8 @@ fn a_cluster_without_a_plain_port_is_reached_at_its_tls_port() {
 
 #[test]
 fn only_the_last_check_counts_and_it_shows_open_slots() {
-    let (one, three) = ("1".repeat(40), "3".repeat(40));
+    let one = "1".repeat(40);
+    let three = "3".repeat(40);
     let text = format!(
         ">>> Performing hash slots allocation on 2 nodes...\nM: {three} 10.0.0.3:6379\n   slots:[0-9] (10 slots) master\n\
          >>> Performing Cluster Check (using node 10.0.0.1:6379)\n\
@@ -126,7 +127,8 @@ fn only_the_last_check_counts_and_it_shows_open_slots() {
 
 #[test]
 fn cluster_shards_is_read_in_every_form_that_redis_cli_prints() {
-    let (one, two) = ("1".repeat(40), "2".repeat(40));
+    let one = "1".repeat(40);
+    let two = "2".repeat(40);
     let node = |id: &str, role: &str, health: &str| {
         format!(
             "id\n{id}\nport\n7000\nip\n10.0.0.1\nhostname\n\nrole\n{role}\nreplication-offset\n14\nhealth\n{health}\n"
@@ -168,7 +170,8 @@ fn collected_replies_belong_to_the_node_of_their_section() {
         "a".repeat(40)
     );
     let found = input(&text);
-    let (view, info) = (&found.views[0], &found.views[0].info);
+    let view = &found.views[0];
+    let info = &found.views[0].info;
     assert_eq!(view.asked_at, Some(("10.0.0.9".to_owned(), 6379)));
     assert_eq!((info.version, info.keys, info.is_state_ok), (Some(Version::Valkey90), Some(12), Some(false)));
     assert_eq!(info.setting("cluster-node-timeout"), Some("5000"));

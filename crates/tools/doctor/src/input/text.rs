@@ -112,6 +112,7 @@ pub(super) fn host_and_port(word: &str) -> Option<(String, u16)> {
 pub(super) fn slot_range(word: &str) -> Option<SlotSet> {
     let (first, last) = word.split_once('-').unwrap_or((word, word));
     let slot = |digits: &str| Slot::new(digits.parse().ok()?);
-    let (first, last) = (slot(first)?, slot(last)?);
+    let first = slot(first)?;
+    let last = slot(last)?;
     (first <= last).then(|| SlotSet::range(first, last))
 }

@@ -69,7 +69,8 @@ fn is_myself(record: &NodeRecord) -> bool {
 
 /// Splits tables that follow each other without a gap.
 fn split(block: Vec<NodeRecord>) -> Vec<Vec<NodeRecord>> {
-    let (mut tables, mut rest) = (Vec::new(), &block[..]);
+    let mut tables = Vec::new();
+    let mut rest = &block[..];
     let mut counts: BTreeMap<NodeId, usize> = BTreeMap::new();
     block.iter().for_each(|record| *counts.entry(record.node.id).or_default() += 1);
     while !rest.is_empty() {

@@ -506,7 +506,8 @@ fn an_error_of_the_tool_beside_a_healthy_table_is_no_all_clear() {
 
 #[test]
 fn thousands_of_open_slots_get_a_diagnosis_and_no_simulated_repair() {
-    let (source, target) = ("a".repeat(40), "b".repeat(40));
+    let source = "a".repeat(40);
+    let target = "b".repeat(40);
     let marks: Vec<String> = (0..2_001).map(|slot| format!("[{slot}->-{target}]")).collect();
     let text = answer(&format!(
         "{source} 10.0.0.1:6379@16379 myself,master - 0 1700000000000 1 connected 0-16383 {}\n\

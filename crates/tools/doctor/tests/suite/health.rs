@@ -223,7 +223,8 @@ fn keys_outside_their_slots_are_moved_to_the_owner() {
 #[test]
 #[ignore = "slow"]
 fn two_masters_that_take_writes_are_a_danger_and_the_loser_is_saved_first() {
-    let (old, new) = (["1 master - 0-16383", "2 slave,fail 1"], ["1 master,fail? -", "2 master - 0-16383"]);
+    let old = ["1 master - 0-16383", "2 slave,fail 1"];
+    let new = ["1 master,fail? -", "2 master - 0-16383"];
     let steps = [
         "and both take writes",
         "DANGER: all writes to slots 0-16383 that n1 has taken",
@@ -494,8 +495,8 @@ fn a_replica_that_dials_another_address_than_its_table_has_is_named_dv_13() {
             format!("master_host:10.0.0.{host}\nmaster_port:{port}\nmaster_link_status:{link}\n{more}");
         collected(false, &[(4, &info)])
     };
-    let (why, replicate) =
-        ("why n4 dials 10.0.0.77:6379", format!("-h 10.0.0.4 -p 6379 CLUSTER REPLICATE {}", id(1)));
+    let why = "why n4 dials 10.0.0.77:6379";
+    let replicate = format!("-h 10.0.0.4 -p 6379 CLUSTER REPLICATE {}", id(1));
     assert_says(&dialing(77, 6379, "down", ""), &[why, "n1 at 10.0.0.1:6379", &replicate], &["masterauth"]);
     assert_says(&dialing(77, 6379, "down", VALKEY), &[why, "Restart n4"], &[&replicate]);
     assert_says(&dialing(77, 6379, "up", ""), &[why, "copies another server"], &[]);

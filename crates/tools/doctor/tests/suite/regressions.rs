@@ -40,7 +40,8 @@ fn failures(step: usize) -> Vec<String> {
             continue;
         }
         for text in tables.first().cloned().into_iter().chain((tables.len() > 1).then(|| tables.concat())) {
-            let (answer, run) = (answer(&text), imported_run(&text));
+            let answer = answer(&text);
+            let run = imported_run(&text);
             let is_unrepaired = answer.contains("found no repair") && !answer.contains("handshake");
             // Findings about liveness and the tables (S7) are the run's way to say that a broken cluster stays broken.
             let is_broken = answer.contains("what is wrong");

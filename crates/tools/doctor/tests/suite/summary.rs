@@ -47,7 +47,8 @@ fn waiting_is_the_first_repair_if_a_failover_is_sure_to_come() {
 #[test]
 fn a_screen_gets_the_steps_of_one_repair_and_no_wider_line() {
     let input = beside_two_masters(60, &["1 master,fail - 0-5460"]);
-    let (first, second) = (on_a_screen(&input, 1), on_a_screen(&input, 2));
+    let first = on_a_screen(&input, 1);
+    let second = on_a_screen(&input, 2);
     assert_says(&first, &["\nrepair 1: ", "Start n-0101", "--repair N", "\nrepair 2: "], &["CLUSTER FORGET"]);
     assert_says(&second, &["\nrepair 2: ", "FORGET", "--repair N", "\nrepair 1: "], &["Start n-0101"]);
     assert!(first.lines().chain(second.lines()).all(|line| line.chars().count() <= 60), "{first}{second}");

@@ -33,7 +33,9 @@ pub(crate) fn table(me: u8, silent_s: i64, rows: &[&str]) -> String {
         let (times, link) =
             if is_silent { ((since, since), "disconnected") } else { ((0, NOW_MS), "connected") };
         let myself = if number == me { "myself," } else { "" };
-        let (flags, epoch, slots) = (words[1], master.unwrap_or(number), words[3..].join(" "));
+        let flags = words[1];
+        let epoch = master.unwrap_or(number);
+        let slots = words[3..].join(" ");
         let master = master.map_or("-".to_owned(), id);
         format!(
             "{} {address} {myself}{flags} {master} {} {} {epoch} {link} {slots}\n",

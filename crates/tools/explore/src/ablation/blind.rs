@@ -56,7 +56,8 @@ impl BlindSearch<'_> {
         let broken = without(self.scenario, rules);
         let mut result = BlindResult { rules, runs: 0, time: Duration::ZERO, found: None };
         while result.found.is_none() && result.time < self.budget {
-            let (seed, began) = (self.first_seed.wrapping_add(result.runs), (self.clock)());
+            let seed = self.first_seed.wrapping_add(result.runs);
+            let began = (self.clock)();
             let mut findings = findings_of(&broken, seed, go_on)?;
             result.runs += 1;
             result.time += (self.clock)().saturating_sub(began);

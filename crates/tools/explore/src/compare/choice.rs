@@ -196,7 +196,8 @@ impl<'a> Choice<'a> {
         let costs = self.columns.iter().flat_map(|it| it.runs.values()).filter_map(|run| run.cost.as_ref());
         let has_degraded_links = costs.clone().any(|cost| cost.has_degraded_links);
         let has_competing_elections = costs.clone().any(|cost| cost.has_competing_elections);
-        let (untested, all) = (costs.clone().filter(|cost| cost.is_untested).count(), costs.count());
+        let untested = costs.clone().filter(|cost| cost.is_untested).count();
+        let all = costs.count();
         let mut notes = Vec::from_iter(
             (untested > 0).then(|| format!("the application met no fault in {untested} of {all} runs")),
         );
@@ -334,7 +335,8 @@ impl<'a> Choice<'a> {
                 .filter(is_whole)
                 .filter(|other| self.test.is_worse(measure, first, other));
             let other = better.min_by_key(|other| other.mean(measure).map(f64::to_bits))?;
-            let (theirs, own) = (measure.says(other.mean(measure)?), measure.says(first.mean(measure)?));
+            let theirs = measure.says(other.mean(measure)?);
+            let own = measure.says(first.mean(measure)?);
             Some(format!("{} {}: {theirs} instead of {own}", other.name, measure.advantage()))
         })
     }

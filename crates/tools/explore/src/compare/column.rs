@@ -73,7 +73,8 @@ pub(super) struct Fault {
 impl Fault {
     /// The faults of all runs, in the order of their first executions.
     pub(super) fn all_of(columns: &[Column<'_>]) -> Vec<Fault> {
-        let (mut faults, mut indexes) = (Vec::new(), BTreeMap::new());
+        let mut faults = Vec::new();
+        let mut indexes = BTreeMap::new();
         for (position, column) in columns.iter().enumerate() {
             for cost in column.runs.values().flat_map(|run| run.faults()) {
                 let title = cost.says.as_ref().unwrap_or(&cost.id);
@@ -147,7 +148,8 @@ impl Column<'_> {
 
     /// Their mean: `610,000 keys (579.5MB)`.
     pub(super) fn keys_per_run(&self, measure: Measure) -> Option<String> {
-        let (KeyCount { keys, bytes, .. }, runs) = (self.keys(measure)?, self.values(measure).len() as u64);
+        let KeyCount { keys, bytes, .. } = self.keys(measure)?;
+        let runs = self.values(measure).len() as u64;
         Some(match bytes {
             0 if keys != runs => format!("{} keys", measure.says(self.mean(measure)?)),
             _ => rcsim_report::answer::keys_in_words(KeyCount::new(keys.div_ceil(runs), bytes / runs)),

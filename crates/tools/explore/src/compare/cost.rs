@@ -121,7 +121,8 @@ impl Outcome {
 impl RunCost {
     /// The cost of a finished run of this plan.
     pub(super) fn of(run: &Summary, plan: &Scenario, options: &Options) -> RunCost {
-        let (impact, problems) = (Impact::of(run), problems(run, plan, options));
+        let impact = Impact::of(run);
+        let problems = problems(run, plan, options);
         let is_inconclusive = run.verdict != Verdict::Passed && problems.is_empty();
         let reason = || VerdictText::of(run).reason;
         let down = TimeDown::of(run);
@@ -229,7 +230,8 @@ impl RunCost {
 
 impl FaultCost {
     fn of(fault: &FaultImpact, run: &Summary, plan: &Scenario) -> FaultCost {
-        let (impact, ledger) = (Impact::of(run), &run.faults[fault.fault]);
+        let impact = Impact::of(run);
+        let ledger = &run.faults[fault.fault];
         let length = planned_length(&ledger.id, plan);
         let is_stall = stall_ns(fault, run, plan).is_some();
         let was_healed =
@@ -288,7 +290,8 @@ fn stall_ns(fault: &FaultImpact, run: &Summary, plan: &Scenario) -> Option<u64> 
 
 /// A failover is needless if all faults that overlap are stalls. It counts once, for the longest of them.
 fn mark_needless(costs: &mut [FaultCost], run: &Summary, plan: &Scenario) {
-    let (mut groups, mut covered_ns) = (Vec::<Vec<(usize, Option<u64>)>>::new(), 0);
+    let mut groups = Vec::<Vec<(usize, Option<u64>)>>::new();
+    let mut covered_ns = 0;
     for (index, fault) in Impact::of(run).faults.iter().enumerate() {
         let member = (index, stall_ns(fault, run, plan));
         match groups.last_mut() {

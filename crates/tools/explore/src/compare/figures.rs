@@ -156,7 +156,8 @@ impl RunFigures {
             served: it[2].as_u64(),
         };
         let client = |it: &Value| {
-            let (answered, operations) = (it[1].as_u64()?, it[2].as_u64()?);
+            let answered = it[1].as_u64()?;
+            let operations = it[2].as_u64()?;
             Some(Availability { client: it[0].as_str()?.to_owned(), answered, operations })
         };
         let names = |key: &str| {

@@ -18,7 +18,8 @@ impl Comparison {
     /// The comparison in lines of at most `width` characters.
     pub fn human(&self, runs: &Compared, width: usize) -> String {
         let choice = Choice::among(self.columns(runs));
-        let (columns, faults) = (&choice.columns[..], Fault::all_of(&choice.columns));
+        let columns = &choice.columns[..];
+        let faults = Fault::all_of(&choice.columns);
         let mut parts = vec![sentences([choice.opening(), self.subject(runs), LEGEND.to_owned()], width)];
         parts.push(sentences(findings(columns), width));
         parts.extend(self.by_client(columns).map(|rows| lines(&rows, false, width)));
@@ -54,7 +55,8 @@ fn conclusion(choice: &Choice<'_>, width: usize) -> Vec<String> {
 
 /// The title stands in the corner of the table if the table then fits.
 fn of_fault(fault: &Fault, columns: &[Column<'_>], width: usize) -> Vec<String> {
-    let (title, mut rows) = (table::fault_title(fault), table::of_fault(fault, columns));
+    let title = table::fault_title(fault);
+    let mut rows = table::of_fault(fault, columns);
     let below = [sentences([title.clone()], width), lines(&rows, true, width)].concat();
     rows[0][0] = title;
     Some(lines(&rows, true, usize::MAX))
@@ -67,7 +69,8 @@ fn of_fault(fault: &Fault, columns: &[Column<'_>], width: usize) -> Vec<String> 
 fn findings(columns: &[Column<'_>]) -> Vec<String> {
     let mut sentences = Vec::new();
     for column in columns {
-        let (name, all) = (&column.name, column.runs.len());
+        let name = &column.name;
+        let all = column.runs.len();
         for problem in column.problems() {
             sentences.push(format!(
                 "{name} {} in {} of {all} runs, first with seed {}.",

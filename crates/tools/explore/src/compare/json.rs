@@ -16,7 +16,8 @@ impl Comparison {
     /// The comparison as one object. The variants are in the order of the command line, and are referred to by their index.
     pub fn to_json(&self, runs: &Compared) -> Value {
         let columns = self.columns(runs);
-        let (faults, choice) = (Fault::all_of(&columns), Choice::among(columns.clone()));
+        let faults = Fault::all_of(&columns);
+        let choice = Choice::among(columns.clone());
         let ranking: Vec<usize> = choice.columns.iter().map(|column| column.index).collect();
         let is_known = choice.obstacle().is_none();
         let best = ranking.iter().take(choice.best).filter(|index| is_known && columns[**index].passes());

@@ -180,7 +180,8 @@ impl NoiseTest {
         let is_tested = |measure: &Measure| {
             !measure.counts_keys() || columns.iter().filter(|it| it.mean(*measure) > Some(0.0)).count() > 1
         };
-        let (combinations, measures) = (columns.len(), Measure::ALL.into_iter().filter(is_tested).count());
+        let combinations = columns.len();
+        let measures = Measure::ALL.into_iter().filter(is_tested).count();
         let directions = (combinations * combinations.saturating_sub(1)).max(1);
         NoiseTest { risk: RISK / (directions * measures) as f64 }
     }
@@ -222,7 +223,8 @@ fn chance(measure: Measure, one: &Column<'_>, other: &Column<'_>) -> f64 {
     }
     let pairs =
         one.runs.iter().filter_map(|(seed, run)| measure.of(run).zip(measure.of(other.runs.get(seed)?)));
-    let (mut more, mut less) = (0, 0);
+    let mut more = 0;
+    let mut less = 0;
     for (own, others) in pairs {
         more += u64::from(own > others);
         less += u64::from(own < others);

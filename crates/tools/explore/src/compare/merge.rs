@@ -21,7 +21,9 @@ use crate::seeds::Seeds;
 /// # Panics
 /// If `parts` is empty.
 pub fn merge(parts: &[PathBuf], out: &Path) -> Result<(Comparison, Compared, ProgramRecord), ResultsError> {
-    let (mut whole, mut runs, mut program) = (None, Compared::new(), ProgramRecord::default());
+    let mut whole = None;
+    let mut runs = Compared::new();
+    let mut program = ProgramRecord::default();
     let other_program =
         |path: &Path, change| ResultsError::OtherProgram { path: path.display().to_string(), change };
     for part in parts {
@@ -69,7 +71,8 @@ pub(super) fn plan(comparison: &Comparison) -> Value {
 
 /// The comparison that the first line of a file describes.
 fn planned(head: &Value) -> Option<Comparison> {
-    let (plan, vocabulary) = (&head["plan"], rcsim_runner::vocabulary());
+    let plan = &head["plan"];
+    let vocabulary = rcsim_runner::vocabulary();
     let variant = |(index, scenario): (usize, &Value)| {
         Some(Variant {
             values: serde_json::from_value(plan["values"][index].clone()).ok()?,

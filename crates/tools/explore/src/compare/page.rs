@@ -37,7 +37,8 @@ impl Comparison {
         let choice = Choice::among(self.columns(runs));
         let columns = &choice.columns[..];
         let scenario = self.variants.first().map_or("", |variant| &variant.scenario.name);
-        let (varied, subject) = (self.varied(), text(&self.subject(runs)));
+        let varied = self.varied();
+        let subject = text(&self.subject(runs));
         let sections = [
             section("Conclusion", &self.conclusion_part(&choice, runs)),
             faults(columns),

@@ -252,7 +252,8 @@ fn has_same_variants(one: &Value, other: &Value) -> bool {
 pub(super) fn read(text: &str, definition: &Value, path: &str) -> Result<Compared, ResultsError> {
     let mut done = Compared::new();
     for (index, line) in text.lines().enumerate() {
-        let (path, line_number) = (path.to_owned(), index + 1);
+        let path = path.to_owned();
+        let line_number = index + 1;
         let value: Value = serde_json::from_str(line).unwrap_or_default();
         if value.get("comparison").is_some() && value["binaries"] != definition["binaries"] {
             return Err(ResultsError::OtherServers { path, line: line_number });

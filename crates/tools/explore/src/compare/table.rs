@@ -129,7 +129,8 @@ impl Comparison {
             done if done < all => format!(" Only {done} of {all} runs are finished."),
             _ => String::new(),
         };
-        let (seeds, first) = (counted_with_commas(self.seeds.count(), "seed"), self.seeds.first());
+        let seeds = counted_with_commas(self.seeds.count(), "seed");
+        let first = self.seeds.first();
         format!(
             "Scenario: {scenario}. Varied: {}, each with {seeds}, from seed {first}.{part}",
             self.varied()

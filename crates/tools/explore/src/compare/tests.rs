@@ -349,11 +349,10 @@ fn a_stall_and_a_crash_have_their_own_figures_and_riding_out_the_stall_wins() {
             binaries: Vec::new(),
         }
     };
-    let (seeds, variants) = (Seeds::new(1, 8).expect("some seeds"), vec![variant("700ms"), variant("4s")]);
-    let (comparison, mut runs) = (
-        Comparison { variants, seeds, until: None, known_weaknesses: KnownWeaknesses::Allow },
-        Compared::new(),
-    );
+    let seeds = Seeds::new(1, 8).expect("some seeds");
+    let variants = vec![variant("700ms"), variant("4s")];
+    let comparison = Comparison { variants, seeds, until: None, known_weaknesses: KnownWeaknesses::Allow };
+    let mut runs = Compared::new();
     let servers = [Servers::default(), Servers::default()];
     let ran = comparison.run(&servers, 1, &false.into(), &Compared::new(), &mut |run, figures| {
         drop(runs.insert(run, figures))
@@ -443,7 +442,8 @@ fn drawn_scenarios_last_as_long_as_the_longest_of_their_seed() {
         let scenario = rcsim_scenario::parse_with(text, "x", &rcsim_runner::vocabulary(), &set).unwrap();
         Variant { values: Vec::new(), scenario, binaries: Vec::new() }
     };
-    let (variants, seeds) = (vec![variant("1s"), variant("9s")], Seeds::new(1, 1).unwrap());
+    let variants = vec![variant("1s"), variant("9s")];
+    let seeds = Seeds::new(1, 1).unwrap();
     let comparison = Comparison { variants, seeds, until: None, known_weaknesses: KnownWeaknesses::Allow };
     let [short, long] = [0, 1].map(|index| rcsim_runner::plan(&comparison.variants[index].scenario, 1).until);
     assert!(short < long);

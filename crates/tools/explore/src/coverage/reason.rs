@@ -34,7 +34,8 @@ mod tests {
         let denied = Event::VoteDenied { candidate: NodeIx(3), why: VoteDenied::TooSoon { wait_ms: 5 } };
         assert_eq!(of(&denied).as_deref(), Some("too-soon"));
         let slot = Slot::new(7).expect("a slot");
-        let (mark, cause) = (SlotMark::Importing, OpenCause::KeysFound);
+        let mark = SlotMark::Importing;
+        let cause = OpenCause::KeysFound;
         let opened = Event::SlotOpened { slot, mark, other: NodeIx(1), cause };
         assert_eq!(of(&opened).as_deref(), Some("importing-keys-found"));
         assert_eq!(of(&Event::StateOk), None);

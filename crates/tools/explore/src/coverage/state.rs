@@ -112,7 +112,8 @@ impl CoverageState {
     /// Parses the short form.
     pub fn from_code(code: &str) -> Option<CoverageState> {
         let mut letters = code.chars();
-        let (letter, sign) = (letters.next()?, letters.next()?);
+        let letter = letters.next()?;
+        let sign = letters.next()?;
         let role = ROLES.iter().find(|(_, known)| *known == letter)?.0;
         let up = match sign {
             '+' => true,

@@ -88,7 +88,9 @@ impl Comparison {
         }
         let mut it = Comparison::default();
         let mut rest = real.each_ref().map(Vec::as_slice);
-        while let Some((side, first)) = earliest(rest).filter(|_| it.diverges_ns.is_none()) {
+        while let Some((side, first)) = earliest(rest)
+            && it.diverges_ns.is_none()
+        {
             let last_ns = (first.at_ns + JITTER_NS).min(if first.at_ns < 0 { -1 } else { i64::MAX });
             let near = rest.map(|own| &own[..own.partition_point(|item| item.at_ns <= last_ns)]);
             let acts = near.into_iter().flatten().filter(|item| item.weight != Weight::Remark);
@@ -127,7 +129,8 @@ fn timing(at_ns: i64, lines: [Vec<String>; 2]) -> Divergence {
 fn items_of(runs: [&Summary; 2], outputs: [&[ServerOutput]; 2]) -> ([Vec<Item>; 2], i64) {
     let is_log = |output: &&ServerOutput| matches!(output.act, Act::Log(_));
     let acts = outputs.map(|all| Vec::from_iter(all.iter().filter(|it| !is_log(it))));
-    let (mut streams, same_events) = (Streams::default(), common_events(runs[0], runs[1]));
+    let mut streams = Streams::default();
+    let same_events = common_events(runs[0], runs[1]);
     let same_acts =
         acts[0].iter().zip(&acts[1]).take_while(|(one, other)| streams.are_same(one, other)).count();
     let of_events = runs.iter().filter_map(|run| Some(run.records.get(same_events)?.at_ns as i64));
@@ -137,7 +140,8 @@ fn items_of(runs: [&Summary; 2], outputs: [&[ServerOutput]; 2]) -> ([Vec<Item>; 
         matches!(it.act, Act::Packet { .. } | Act::File(..)) || it.at_ns - JITTER_NS <= deviation_ns
     };
     let items = [0, 1].map(|side| {
-        let (run, mut crashed) = (runs[side], BTreeSet::new());
+        let run = runs[side];
+        let mut crashed = BTreeSet::new();
         // A crash report describes the build, and takes no time.
         let log = outputs[side].iter().filter(|it| {
             let Act::Log(bytes) = &it.act else { return false };

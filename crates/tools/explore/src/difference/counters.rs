@@ -57,11 +57,14 @@ pub(super) fn first_change(patched: &str, base: &str) -> Option<[String; 2]> {
 /// The compared fields with their values. A name ends with its separator: `loading:`, `cmdstat_get:calls=`.
 fn fields(text: &str) -> Vec<(String, &str)> {
     // CLUSTER INFO has no headings.
-    let (mut fields, mut is_compared) = (Vec::new(), true);
+    let mut fields = Vec::new();
+    let mut is_compared = true;
     for line in text.lines() {
         if let Some(heading) = line.strip_prefix("# ") {
             is_compared = SECTIONS.contains(&heading);
-        } else if let Some((name, value)) = line.split_once(':').filter(|_| is_compared) {
+        } else if let Some((name, value)) = line.split_once(':')
+            && is_compared
+        {
             let parts: Option<Vec<_>> = value.split(',').map(|part| part.split_once('=')).collect();
             match parts {
                 Some(parts) => {

@@ -44,7 +44,8 @@ pub(super) struct Item {
 
 impl Item {
     pub(super) fn of_event(record: &Record, run: &Summary, names: &mut Names) -> Item {
-        let (mut key, mut rest) = (String::new(), String::new());
+        let mut key = String::new();
+        let mut rest = String::new();
         for (name, value) in record_to_json(record, run).as_object().into_iter().flatten() {
             let part = if MEASURES.iter().any(|it| name.ends_with(it)) { &mut rest } else { &mut key };
             part.extend([value.to_string(), " ".to_owned()]);
@@ -61,8 +62,11 @@ impl Item {
     /// The reply by its time and its error code; `replies` compares the contents.
     pub(super) fn of_exchange(exchange: &Exchange) -> Option<Item> {
         let (at_ns, reply) = exchange.reply.as_ref()?;
-        let (name, key, node) = (name_of(&exchange.command), gist(reply), exchange.node.clone());
-        let (subject, text) = (format!("reply to {name}"), format!("replies to {name}: {key}"));
+        let name = name_of(&exchange.command);
+        let key = gist(reply);
+        let node = exchange.node.clone();
+        let subject = format!("reply to {name}");
+        let text = format!("replies to {name}: {key}");
         Some(Item {
             at_ns: *at_ns as i64,
             node,
@@ -76,7 +80,8 @@ impl Item {
 
     /// `None` for a part of the log that is no message, such as the logo.
     pub(super) fn of_output(output: &ServerOutput, run: &Summary) -> Option<Item> {
-        let (mut key, mut rest) = (String::new(), String::new());
+        let mut key = String::new();
+        let mut rest = String::new();
         let mut quote = |bytes: &[u8]| {
             key = bytes.escape_ascii().to_string();
             let lower = key.to_ascii_lowercase();

@@ -207,7 +207,8 @@ fn difference(replies: [Option<&Reply>; 2], is_private: bool) -> Option<[String;
         if one == other || is_private && gist(one) == gist(other) {
             return None;
         }
-        let (items, others) = (items_of(one), items_of(other));
+        let items = items_of(one);
+        let others = items_of(other);
         if !items.is_empty() && items.len() == others.len() && discriminant(one) == discriminant(other) {
             return (1..).zip(items.into_iter().zip(others)).find_map(|(number, (one, other))| {
                 Some(
@@ -331,8 +332,8 @@ mod tests {
 
     #[test]
     fn a_late_or_missing_reply_counts_only_beside_a_prompt_one() {
-        let (mut patched, mut base) =
-            (run(&[("WAIT 1 0", Reply::Null)]), run(&[("WAIT 1 0", Reply::Integer(1))]));
+        let mut patched = run(&[("WAIT 1 0", Reply::Null)]);
+        let mut base = run(&[("WAIT 1 0", Reply::Integer(1))]);
         patched[0].reply = None;
         assert_eq!(told(&patched, &base).as_deref(), Some("WAIT 1 0 / no reply / (integer) 1"));
         base[0].reply = Some((PROMPT_NS + 1, Reply::Integer(1)));

@@ -57,8 +57,9 @@ pub(super) trait Bench: Sync {
             Some(other) => (servers.clone().keeping_transcript(other), Keep::All),
             None => (servers.clone().keeping_exchanges(), Keep::Nothing),
         };
-        let (options, mut shown, mut recording) =
-            (Options { keep, ..Options::seeded(seed) }, Shown::default(), None);
+        let options = Options { keep, ..Options::seeded(seed) };
+        let mut shown = Shown::default();
+        let mut recording = None;
         let outcome = outcome_and_summary(&scenario, &options, &servers, go_on, &mut |run| {
             shown = Shown::of_summary(&run.summary, &run.report, plan);
             recording = Some(run);

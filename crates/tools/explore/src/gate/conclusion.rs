@@ -156,7 +156,9 @@ impl Change {
     }
 
     fn of_test(kind: ChangeKind, seed: u64, test: &Test) -> Change {
-        let (mark, example, basis) = (test.mark.clone(), test.example.clone(), Basis::Plan(test.counts));
+        let mark = test.mark.clone();
+        let example = test.example.clone();
+        let basis = Basis::Plan(test.counts);
         Change {
             kind,
             number: 0,
@@ -287,7 +289,8 @@ impl Finder<'_> {
 
     /// Pairs that a change explains already are no evidence for a further one, which would only be its consequence.
     fn add_frequent(&mut self, side: Side) {
-        let (kind, pairs) = (ChangeKind::of_confirmed(side), &self.evidence.pairs);
+        let kind = ChangeKind::of_confirmed(side);
+        let pairs = &self.evidence.pairs;
         for (mark, counts) in &self.marks {
             let is_evidence =
                 |(_, pair): &(&u64, &Pair)| pair.accuses(side, mark) && !self.explains(side, pair, mark);
@@ -301,7 +304,8 @@ impl Finder<'_> {
 
     /// Adds the patched build's alarming marks that the base has shown neither in that plan nor in any other.
     fn add_unconfirmed(&mut self) {
-        let (kind, pairs) = (ChangeKind::Unconfirmed, &self.evidence.pairs);
+        let kind = ChangeKind::Unconfirmed;
+        let pairs = &self.evidence.pairs;
         let of_pairs = pairs.values().flat_map(|pair| pair.runs(Side::Base)).flat_map(Shown::alarming_marks);
         let of_base: BTreeSet<&Mark> =
             of_pairs.chain(self.trials.iter().flat_map(|(_, it)| &it.of_base)).collect();

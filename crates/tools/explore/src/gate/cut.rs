@@ -18,7 +18,9 @@ pub(super) struct Cut {
 impl Cut {
     /// Keeps the user's entries, those that began by `at_ns`, and those that end their faults. `None` if that is all.
     pub(super) fn of(plan: &Scenario, runs: [&Summary; 2], at_ns: u64) -> Option<Cut> {
-        let (mut kept, mut dropped, mut last_ns) = (Vec::new(), Vec::<&str>::new(), at_ns);
+        let mut kept = Vec::new();
+        let mut dropped = Vec::<&str>::new();
+        let mut last_ns = at_ns;
         for (index, entry) in plan.timeline.iter().enumerate() {
             let ledgers = runs.iter().flat_map(|run| &run.faults).filter(|it| it.id == entry.id);
             let start_ns = ledgers.filter_map(|it| it.started_ns.first().copied()).min();

@@ -61,7 +61,8 @@ impl Evidence {
     /// The trials that count, and what they have confirmed. A trial that an earlier one made needless does not count,
     /// because whether it ran depends on the threads.
     pub(super) fn counted_trials(&self) -> (Vec<(u64, &Trial)>, Confirmed) {
-        let (mut counted, mut confirmed) = (Vec::new(), Confirmed::default());
+        let mut counted = Vec::new();
+        let mut confirmed = Confirmed::default();
         for (&(seed, side), trial) in &self.trials {
             let Some(pair) = self.pairs.get(&seed) else { continue };
             if !confirmed.explains(seed, pair, side, &trial.tests[0].mark) {

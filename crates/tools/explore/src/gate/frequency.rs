@@ -24,7 +24,9 @@ pub(super) fn is_more_frequent(
 pub(crate) fn tail(heads: u64, tails: u64) -> f64 {
     // The terms are relative to the middle one, because a power of two would overflow.
     let tosses = heads + tails;
-    let (mut term, mut all, mut tail) = (1.0, 0.0, 0.0);
+    let mut term = 1.0;
+    let mut all = 0.0;
+    let mut tail = 0.0;
     for count in tosses.div_ceil(2)..=tosses {
         all += if 2 * count == tosses { term } else { 2.0 * term };
         tail += if count >= heads { term } else { 0.0 };

@@ -111,7 +111,8 @@ impl GateReport<'_> {
             ..Check::default()
         };
         let of_change = |change: &Change| {
-            let (kind, message) = (change.kind.word().to_owned(), title(change));
+            let kind = change.kind.word().to_owned();
+            let message = title(change);
             let details = self.details(change, true).join("\n");
             match change.kind {
                 ChangeKind::Cure => Check {
@@ -128,9 +129,10 @@ impl GateReport<'_> {
         };
         let mut checks: Vec<Check> = conclusion.changes.iter().map(of_change).collect();
         if checks.iter().all(|check| check.failure.is_none()) {
-            let (name, message) =
-                (counted_with_commas(conclusion.compared, "pair"), self.verdict_line(&Plain));
-            let (kind, details) = (conclusion.ended.name().to_owned(), self.human(None, &Plain));
+            let name = counted_with_commas(conclusion.compared, "pair");
+            let message = self.verdict_line(&Plain);
+            let kind = conclusion.ended.name().to_owned();
+            let details = self.human(None, &Plain);
             checks.push(match self.exit_code() {
                 0 => Check {
                     warning: (self.is_unexercised() || !self.concerns().is_empty()).then_some(message),
@@ -167,7 +169,8 @@ impl GateReport<'_> {
     }
 
     fn head(&self) -> Vec<String> {
-        let (definition, conclusion) = (self.definition, &self.gated.conclusion);
+        let definition = self.definition;
+        let conclusion = &self.gated.conclusion;
         let seeds = definition.part().unwrap_or(definition.seeds);
         let shard = definition.shard.map(|shard| format!(" (shard {shard})")).unwrap_or_default();
         let done = with_commas(self.gated.swept.tally.runs);
@@ -177,9 +180,10 @@ impl GateReport<'_> {
             SweepStop::Interrupted => format!("interrupted after {done}"),
             SweepStop::PartsMissing => format!("{done} done, the other parts are missing"),
         };
-        let (compared, identical) = (with_commas(conclusion.compared), with_commas(conclusion.identical));
-        let (replies, commands) =
-            (with_commas(conclusion.compared_replies), with_commas(conclusion.commands));
+        let compared = with_commas(conclusion.compared);
+        let identical = with_commas(conclusion.identical);
+        let replies = with_commas(conclusion.compared_replies);
+        let commands = with_commas(conclusion.commands);
         // Rounded up, because it is a bound.
         let tenths = conclusion.risk_ppm.div_ceil(1_000).min(1_000);
         let risk = format!("the chance of a false regression is at most {}.{} %", tenths / 10, tenths % 10);
@@ -197,7 +201,8 @@ impl GateReport<'_> {
 
     /// The lines below the title of a change.
     fn details(&self, change: &Change, has_divergence: bool) -> Vec<String> {
-        let (seed, cut) = (change.seed, if change.is_cut { ", cut after the divergence" } else { "" });
+        let seed = change.seed;
+        let cut = if change.is_cut { ", cut after the divergence" } else { "" };
         let mut lines = Vec::from_iter(first_line(change.text()).filter(|_| !change.mark.is_grave()));
         lines.push(match change.basis {
             Basis::Plan(counts) => format!("the plan of seed {seed}{cut}, with further seeds: {counts}"),
@@ -215,7 +220,9 @@ impl GateReport<'_> {
     fn reproduction(&self, change: &Change, has_file: bool) -> Vec<String> {
         let shrunk = change.reproducer.as_ref().filter(|it| it.runs > 0);
         let mut lines = shrunk.map(shrinking).unwrap_or_default();
-        if let Some(shrunk) = shrunk.filter(|_| !has_file) {
+        if let Some(shrunk) = shrunk
+            && !has_file
+        {
             lines.push(format!("save this as {}:", change.file_name()));
             lines.extend(shrunk.scenario.to_json().lines().map(|line| indented(2, line)));
         }
@@ -227,8 +234,8 @@ impl GateReport<'_> {
 
     fn differences(&self, has_files: bool) -> Vec<String> {
         let conclusion = &self.gated.conclusion;
-        let (changed, runs) =
-            (conclusion.compared - conclusion.identical, counted_with_commas(conclusion.compared, "run"));
+        let changed = conclusion.compared - conclusion.identical;
+        let runs = counted_with_commas(conclusion.compared, "run");
         let mut lines = vec![format!("{} of {runs} changed", with_commas(changed))];
         for (change, runs, first) in conclusion.differences.iter().take(SHOWN_DIFFERENCES) {
             lines.push(format!("{} {}:", change.mark, in_seeds(*runs)));
@@ -284,7 +291,8 @@ impl GateReport<'_> {
     }
 
     pub(super) fn verdict_line(&self, paint: &dyn Paint) -> String {
-        let (ended, concerns) = (self.gated.conclusion.ended, self.concerns());
+        let ended = self.gated.conclusion.ended;
+        let concerns = self.concerns();
         let style = match ended {
             RunConclusion::Judged(Verdict::Passed) if concerns.is_empty() && !self.is_unexercised() => {
                 Style::Good
@@ -365,7 +373,8 @@ impl GateReport<'_> {
 
     /// What a pass does not show.
     fn concerns(&self) -> Vec<String> {
-        let (conclusion, swept) = (&self.gated.conclusion, &self.gated.swept);
+        let conclusion = &self.gated.conclusion;
+        let swept = &self.gated.swept;
         let mut clauses = Vec::new();
         if self.definition.binaries == self.definition.baseline {
             clauses.push("both builds are the same file".to_owned());

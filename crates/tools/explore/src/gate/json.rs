@@ -28,7 +28,8 @@ impl GateReport<'_> {
             object
         });
         let differences = conclusion.differences.iter().map(|(change, runs, first)| {
-            let (mut object, mut details) = (seen(*runs), self.change(change));
+            let mut object = seen(*runs);
+            let mut details = self.change(change);
             object["kind"] = first.kind().into();
             object["first"] = first.to_json(Side::BOTH.map(Side::word));
             object["command"] = details["commands"]["patched"].take();

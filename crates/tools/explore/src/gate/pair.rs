@@ -30,7 +30,8 @@ impl Pair {
             patched.setbacks.remove(&Setback::Downtime);
             base.setbacks.remove(&Setback::Downtime);
         }
-        let (of_patched, of_base) = (mem::take(&mut patched.commands), mem::take(&mut base.commands));
+        let of_patched = mem::take(&mut patched.commands);
+        let of_base = mem::take(&mut base.commands);
         of_patched.discount(&of_base, &mut patched.setbacks);
         of_base.discount(&of_patched, &mut base.setbacks);
         Pair { patched, base, replies: ReplyComparison::default(), differences: Vec::new(), cut: None }
@@ -85,7 +86,8 @@ impl Pair {
 
     /// Whether only this side has the mark.
     pub(super) fn has_alone(&self, side: Side, mark: &Mark) -> bool {
-        let (this, other) = (self.judging(mark).of(side), self.judging(mark).of(side.other()));
+        let this = self.judging(mark).of(side);
+        let other = self.judging(mark).of(side.other());
         let is_alone = match mark {
             Mark::Outage | Mark::Setback(_) => this.exceeds(other, mark),
             _ if other.lacks_first_of(mark) => false,
@@ -250,7 +252,8 @@ mod tests {
             (Kind::Weakness, "S19 as FD-01", "S2", true),
             (Kind::Finding, "S19: violated", "S19", true),
         ] {
-            let (mark, unjudged) = (Mark::new(kind, name), (Mark::new(Kind::Unjudged, "S19"), String::new()));
+            let mark = Mark::new(kind, name);
+            let unjudged = (Mark::new(Kind::Unjudged, "S19"), String::new());
             let pair = Pair::new(
                 Shown { marks: [(mark.clone(), String::new()), unjudged.clone()].into(), ..Shown::default() },
                 Shown {

@@ -110,8 +110,12 @@ impl Reproducer {
     ) -> Option<Reproducer> {
         // With an earlier `until`, the run must still continue for as long as before.
         plan.set_end(plan.end());
-        let (mark, before, counts) = (mark.clone(), ScenarioSize::of(&plan), Counts::default());
-        let (example, divergence, stop) = (String::new(), Vec::new(), ShrinkStop::Budget);
+        let mark = mark.clone();
+        let before = ScenarioSize::of(&plan);
+        let counts = Counts::default();
+        let example = String::new();
+        let divergence = Vec::new();
+        let stop = ShrinkStop::Budget;
         let mut it = Reproducer { mark, scenario: plan, example, before, runs: 0, stop, counts, divergence };
         if runs > 0 && matches!(it.mark, Mark::Difference(_)) {
             it.shrink_difference(bench, runs, go_on, progress)?;

@@ -171,14 +171,16 @@ impl Dispatcher<Job, Option<Done>> for Search<'_, '_, '_> {
     }
 
     fn tick(&mut self) {
-        let (pairs, trials) = (self.tally.runs, self.evidence.trials.len());
+        let pairs = self.tally.runs;
+        let trials = self.evidence.trials.len();
         (self.progress)(GateProgress::Searching { pairs, trials }, self.clock.timer.elapsed());
     }
 }
 
 impl Search<'_, '_, '_> {
     fn dispatch(&mut self, bench: &dyn Bench, accused: Side) {
-        let (gate, clock) = (self.gate, self.clock);
+        let gate = self.gate;
+        let clock = self.clock;
         self.accused = accused;
         threads::dispatch(clock.control.jobs, &|job: Job| job.run(gate, bench, &|| clock.may_search()), self);
     }
@@ -219,7 +221,8 @@ impl Search<'_, '_, '_> {
         self.fresh += 1;
         self.unwritten.push(result);
         if self.has_compared {
-            let (results, folder) = (std::mem::take(&mut self.unwritten), self.folder.as_mut());
+            let results = std::mem::take(&mut self.unwritten);
+            let folder = self.folder.as_mut();
             let written = folder.map_or(Ok(()), |folder| results.iter().try_for_each(|it| folder.append(it)));
             self.note_written(written);
         }
@@ -271,7 +274,8 @@ impl Search<'_, '_, '_> {
             (true, false) => SweepStop::Complete,
             (false, false) => SweepStop::Budget,
         };
-        let (tally, wall) = (self.tally.clone(), self.clock.timer.elapsed());
+        let tally = self.tally.clone();
+        let wall = self.clock.timer.elapsed();
         let mut swept = Swept { tally, stop, fresh: self.fresh, wall };
         let has_open_cases = !self.evidence.open(&self.suspects.cases, Side::Patched).is_empty();
         // Pairs after a missing one are not examined, and a pair that was aborted may have been a hang.
@@ -279,8 +283,9 @@ impl Search<'_, '_, '_> {
         self.evidence.is_settled = stop != SweepStop::Interrupted && !has_open_cases && !has_gap;
         let conclusion = Conclusion::of(&self.evidence, &swept);
         let first_error = conclusion.errors.iter().min_by_key(|(_, (runs, _))| runs.first_seed);
-        if let Some((side, (runs, error))) =
-            first_error.filter(|_| self.is_hopeless() && conclusion.ended != RunConclusion::Bug)
+        if let Some((side, (runs, error))) = first_error
+            && self.is_hopeless()
+            && conclusion.ended != RunConclusion::Bug
         {
             return Err(GateError::CannotRun { seed: runs.first_seed, side: *side, error: error.clone() });
         }
@@ -302,7 +307,9 @@ impl Search<'_, '_, '_> {
     }
 
     fn reproduce(&mut self, bench: &dyn Bench, swept: &Swept) {
-        let (gate, clock, found) = (self.gate, self.clock, Conclusion::of(&self.evidence, swept));
+        let gate = self.gate;
+        let clock = self.clock;
+        let found = Conclusion::of(&self.evidence, swept);
         let seeds = found.changes.iter().chain(found.shown_differences()).map(|change| change.seed);
         self.evidence.plans = seeds.map(|seed| (seed, plan(gate, bench, seed))).gather();
         let conclusion = Conclusion::of(&self.evidence, swept);
@@ -324,7 +331,8 @@ impl Search<'_, '_, '_> {
             (self.progress)(GateProgress::Shrinking(shrunk), clock.timer.elapsed());
         }
         let reproduce = |change: &&Change| {
-            let (plan, goal) = (change.plan.clone()?, (&change.mark, runs(change)));
+            let plan = change.plan.clone()?;
+            let goal = (&change.mark, runs(change));
             let it = Reproducer::shrunk(bench, plan, goal, &|| clock.may_run(), &mut |_, _| ())?;
             Some(if clock.is_interrupted() || change.kind == ChangeKind::Difference {
                 it

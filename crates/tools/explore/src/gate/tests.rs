@@ -60,7 +60,8 @@ fn parse(text: &str) -> Scenario {
 }
 
 fn definition(seeds: u64) -> SweepDefinition {
-    let (binaries, baseline) = (vec![testing::binary_record('a')], vec![testing::binary_record('b')]);
+    let binaries = vec![testing::binary_record('a')];
+    let baseline = vec![testing::binary_record('b')];
     let seeds = Seeds::new(1, seeds).expect("some seeds");
     SweepDefinition { seeds, binaries, baseline, ..testing::swept(&[1]).0 }
 }
@@ -131,7 +132,8 @@ fn reshuffled(side: Side, plan: u64, seed: u64) -> Shown {
 /// The same, but the patch also crashes in every fiftieth plan, and cures a finding in plan 9.
 fn mixed(side: Side, plan: u64, seed: u64) -> Shown {
     let mut shown = reshuffled(side, plan, seed);
-    let (crashes, is_cured) = (side == Side::Patched && plan % 50 == 20, side == Side::Base && plan == 9);
+    let crashes = side == Side::Patched && plan % 50 == 20;
+    let is_cured = side == Side::Base && plan == 9;
     shown.marks.extend(showing(&[(CRASH, crashes), ((Kind::Finding, "S8: epoch"), is_cured)]).marks);
     shown
 }
@@ -178,7 +180,8 @@ fn a_wrong_reply_that_the_base_shares_hides_no_other() {
 /// A run that violates S12 this often, always in the same words.
 fn violating(times: u64) -> Shown {
     let signature = Signature { id: "S12".to_owned(), cause: Cause::Case("stray keys".to_owned()) };
-    let (weight, kind) = (Weight::Counts, FindingKind::Safety);
+    let weight = Weight::Counts;
+    let kind = FindingKind::Safety;
     let found =
         GroupedFinding { signature, weight, kind, times, at_ns: 0, example: String::new(), shortfall: None };
     let empty = SeedResult::empty(1, RunConclusion::Judged(Verdict::Violated));
@@ -329,7 +332,8 @@ fn a_setback_that_may_be_the_price_of_a_shorter_outage_or_a_saved_write_is_no_re
     for base in [Shown { outage_us: u64::MAX, ..Shown::default() }, showing(&[(LOSS, true)]), cut_short] {
         // The excuse reaches neither a crash in the same run, nor the same setback in another plan.
         for (crashes, plans, regressions) in [(false, 1, 0), (true, 1, 1), (false, 2, 1)] {
-            let (marks, base) = (showing(&[(CRASH, crashes)]).marks, base.clone());
+            let marks = showing(&[(CRASH, crashes)]).marks;
+            let base = base.clone();
             let shows = move |side, plan: u64, _| match side {
                 Side::Patched => Shown { marks: marks.clone(), ..with_setbacks(&[("full syncs", 1)]) },
                 Side::Base if plan == 1 => base.clone(),
@@ -451,7 +455,8 @@ fn a_build_that_cannot_run_never_passes_for_the_patch() {
 
 #[test]
 fn a_gate_without_a_pair_does_not_pass_and_one_can_stop_at_its_first_regression() {
-    let (gate, no_time) = (gate_of(&definition(100)), Control { budget: Some(Duration::ZERO), ..ONE_JOB });
+    let gate = gate_of(&definition(100));
+    let no_time = Control { budget: Some(Duration::ZERO), ..ONE_JOB };
     assert_eq!(told(&try_run(&gate, &no_time, None, &mixed).expect("it runs").0.conclusion), "unknown");
     let (gated, _) =
         try_run(&Gate { stops_at_first: true, ..gate }, &ONE_JOB, None, &mixed).expect("it runs");
@@ -497,12 +502,14 @@ impl Drop for Scratch {
 #[test]
 fn an_interrupted_gate_is_undecided_and_resumes_to_the_same_conclusion() {
     static STOP: AtomicBool = AtomicBool::new(false);
-    let (scratch, definition) = (Scratch::new("resume"), definition(80));
+    let scratch = Scratch::new("resume");
+    let definition = definition(80);
     let stopping = |side, plan, seed| {
         STOP.fetch_or((plan, seed) == (20, 25), Ordering::Relaxed);
         mixed(side, plan, seed)
     };
-    let (gate, control) = (gate_of(&definition), Control { interrupted: &STOP, ..ONE_JOB });
+    let gate = gate_of(&definition);
+    let control = Control { interrupted: &STOP, ..ONE_JOB };
     let mut folder = Folder::create(&scratch.0, &definition).expect("a new folder");
     let (gated, _) = try_run(&gate, &control, Some(&mut folder), &stopping).expect("it runs");
     assert_eq!((gated.swept.stop, gated.conclusion.ended.name()), (SweepStop::Interrupted, "unknown"));
@@ -562,13 +569,11 @@ fn a_missing_safeguard_is_confirmed_and_shrunk_to_a_scenario_that_the_base_passe
         ] }"#,
     );
     let definition = SweepDefinition { scenario, ..definition(1) };
-    let (gate, bench) = (
-        Gate { shrink_runs: 25, ..gate_of(&definition) },
-        WithoutRule(Rule::MajorityElects, Servers::default()),
-    );
+    let gate = Gate { shrink_runs: 25, ..gate_of(&definition) };
+    let bench = WithoutRule(Rule::MajorityElects, Servers::default());
     let gated = schedule::run(&gate, &bench, &ONE_JOB, None, &mut |_, _| ()).expect("the model runs");
-    let (of_change, of_seed) =
-        (&|_: &Change, side: Side| format!("run {}", side.word()), &|_, _| String::new());
+    let of_change = &|_: &Change, side: Side| format!("run {}", side.word());
+    let of_seed = &|_, _| String::new();
     let report = GateReport {
         definition: &definition,
         gated: &gated,

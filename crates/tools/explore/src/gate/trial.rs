@@ -79,7 +79,10 @@ impl Trial {
         }
         for _ in 0..MOST_STRAYS {
             let stray = plans.iter_mut().find_map(|runs| Some((runs.stray(&tests)?, runs)));
-            let Some(((index, mark), runs)) = stray.filter(|_| !is_decided(&tests)) else { break };
+            let Some(((index, mark), runs)) = stray else { break };
+            if is_decided(&tests) {
+                break;
+            }
             tests.push(runs.test(Side::Patched, &mark, index, runs.known.len())?);
         }
         let of_base = plans.iter().flat_map(|runs| &runs.known).filter_map(|[_, base]| base.as_ref());
@@ -152,7 +155,10 @@ impl Runs<'_> {
     /// Tests a mark that the run `witness` showed, with the runs from `from` on.
     fn test(&mut self, side: Side, mark: &Mark, witness: usize, from: usize) -> Option<Test> {
         let is_alarming = side == Side::Patched && mark.is_grave();
-        let (mut counts, mut score, mut hits, mut tried) = (Counts::default(), 0, 0, 0);
+        let mut counts = Counts::default();
+        let mut score = 0;
+        let mut hits = 0;
+        let mut tried = 0;
         while (0..threshold(mark).0).contains(&score) {
             let patience = if is_alarming && counts.base == 0 { GRAVE_PATIENCE } else { PATIENCE };
             if tried >= MOST_PAIRS.min(patience * (hits + 1)) {

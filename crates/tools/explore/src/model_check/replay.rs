@@ -201,7 +201,9 @@ impl<'a> Attempt<'a> {
     /// Adds the entries for a step; `None` if the step does not happen in the trial run.
     fn take_step(&mut self, index: usize) -> Option<()> {
         let step = &self.found.steps[index];
-        let (node, name, start) = (step.node, node_name(step.node), self.now);
+        let node = step.node;
+        let name = node_name(step.node);
+        let start = self.now;
         let milestone = self.milestone(index);
         match step.input {
             Some(StepInput::Expire(timer)) => self.let_expire(node, timer)?,
@@ -311,8 +313,8 @@ impl<'a> Attempt<'a> {
     }
 
     fn is_new_and_steered(&self, packet: &Packet) -> bool {
-        let (Packet { sent_ns, from, to, kind, .. }, fail_sent) =
-            (*packet, self.fail_sent.unwrap_or(u64::MAX));
+        let Packet { sent_ns, from, to, kind, .. } = *packet;
+        let fail_sent = self.fail_sent.unwrap_or(u64::MAX);
         let is_heartbeat = kind == MessageKind::Pong
             && (sent_ns < fail_sent + GAP
                 || self.waits.iter().any(|wait| (wait.0..wait.1 + GAP).contains(&sent_ns)));
@@ -322,7 +324,8 @@ impl<'a> Attempt<'a> {
 
     /// Makes a trial run.
     fn run_until(&self, until: u64) -> Log {
-        let ((scenario, options), is_over) = (self.parsed(until), Cell::new(false));
+        let (scenario, options) = self.parsed(until);
+        let is_over = Cell::new(false);
         let mut recorder = Recorder { log: Log::default(), until, is_over: &is_over };
         rcsim_runner::run_observed(&scenario, &options, &|| !is_over.get(), &mut recorder);
         recorder.log
@@ -447,7 +450,8 @@ fn witness(setup: &Setup) -> NodeIx {
 /// The entries by which the master fails and the witness learns of it. A reset makes nodes reconnect and send a PING at
 /// once: so all nodes suspect the master at the same time, and the witness gets their reports when its own links are up.
 fn failure_entries(setup: &Setup) -> Vec<(u64, Value)> {
-    let (master, witness) = (node_name(FAILED_MASTER), node_name(witness(setup)));
+    let master = node_name(FAILED_MASTER);
+    let witness = node_name(witness(setup));
     let running: Vec<String> = (1..2 * setup.masters()).map(|index| node_name(NodeIx(index))).collect();
     let others: Vec<&String> = running.iter().filter(|name| **name != witness).collect();
     let reports = json!({ "between": [others, witness], "one-way": true, "messages": ["ping", "pong"], "latency": "200ms" });

@@ -90,8 +90,10 @@ impl ModelChecked {
         let without: Vec<&str> = setup.behaviour.without.iter().map(|rule| rule.name()).collect();
         let without =
             if without.is_empty() { String::new() } else { format!(", without {}", without.join(", ")) };
-        let ([one, other], failed) = (setup.candidates().map(node_name), node_name(FAILED_MASTER));
-        let (last_voter, majority) = (node_name(NodeIx(setup.voters.into())), setup.majority());
+        let [one, other] = setup.candidates().map(node_name);
+        let failed = node_name(FAILED_MASTER);
+        let last_voter = node_name(NodeIx(setup.voters.into()));
+        let majority = setup.majority();
         let bounds = [
             counted(setup.elections.into(), "election"),
             format!("{} {}", setup.crashes, agreeing(setup.crashes.into(), "crash", "crashes")),

@@ -22,7 +22,8 @@ fn sentence(step: &Step) -> String {
             clauses.insert(0, format!("sends a heartbeat to {}", node_name(to)))
         }
         Some(StepInput::Receive { from, kind, sent_in, .. }) => {
-            let (from, message) = (node_name(from), message_name(kind));
+            let from = node_name(from);
+            let message = message_name(kind);
             clauses.insert(0, format!("receives {from}'s {message} from step {}", sent_in + 1));
         }
     }

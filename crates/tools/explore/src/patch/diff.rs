@@ -53,8 +53,10 @@ fn read_hunk(header: &str, lines: &mut dyn Iterator<Item = &str>) -> Option<Hunk
         Some((start.parse().ok()?, count.parse().ok()?))
     };
     let (old, new) = header.strip_prefix("@@ -")?.split_once(" @@")?.0.split_once(" +")?;
-    let ((_, mut old_count), (start, new_count)) = (range(old)?, range(new)?);
-    let (mut hunk, mut is_removing) = (Hunk { start, ..Hunk::default() }, false);
+    let (_, mut old_count) = range(old)?;
+    let (start, new_count) = range(new)?;
+    let mut hunk = Hunk { start, ..Hunk::default() };
+    let mut is_removing = false;
     while old_count > 0 || hunk.lines.len() < new_count {
         // Mail programs remove the space from an empty line of context.
         let line = lines.next().map(|line| if line.is_empty() { " " } else { line })?;
@@ -82,7 +84,8 @@ fn path_in(header: &str, prefix: &str) -> String {
 }
 
 fn unescaped(text: &str) -> String {
-    let (mut bytes, mut rest) = (Vec::new(), text.as_bytes());
+    let mut bytes = Vec::new();
+    let mut rest = text.as_bytes();
     loop {
         let (byte, length) = match *rest {
             [] => return String::from_utf8_lossy(&bytes).into_owned(),

@@ -10,7 +10,8 @@ use super::{PatchCoverage, PatchedFile};
 impl PatchCoverage {
     /// The report for a sweep of this many runs, and a warning at each stretch that never ran. None is a failure.
     pub fn checks(&self, runs: u64) -> Vec<Check> {
-        let ((code, never_run), report) = (self.counts(), self.lines(runs).join("\n"));
+        let (code, never_run) = self.counts();
+        let report = self.lines(runs).join("\n");
         let warning = (code == 0 || never_run > 0 || self.seeds < runs).then(|| report.clone());
         let mut checks =
             vec![Check { name: "the patch".to_owned(), warning, output: Some(report), ..Check::default() }];
@@ -73,14 +74,16 @@ impl PatchCoverage {
                 "removals": file.removals,
             })
         };
-        let ((code, never_run), files) = (self.counts(), self.files.iter().map(file).collect::<Value>());
+        let (code, never_run) = self.counts();
+        let files = self.files.iter().map(file).collect::<Value>();
         json!({ "seeds": self.seeds, "lines_with_code": code, "lines_never_run": never_run, "files": files })
     }
 
     pub(super) fn from_json(value: &Value) -> Option<PatchCoverage> {
         let number = |value: &Value| u32::try_from(value.as_u64()?).ok();
         let line = |line: &Value| {
-            let (function, has_run) = (line["function"].as_str()?.to_owned(), line["ran"].as_bool()?);
+            let function = line["function"].as_str()?.to_owned();
+            let has_run = line["ran"].as_bool()?;
             Some((number(&line["line"])?, CodeLine { function, has_run }))
         };
         let file = |file: &Value| {
@@ -111,7 +114,8 @@ impl PatchedFile {
             one == other && (before + 1..*after).all(|number| self.without_code.contains(&number))
         };
         let describe = |stretch: &[(u32, &CodeLine)]| {
-            let ((first, line), (last, _)) = (stretch[0], stretch[stretch.len() - 1]);
+            let (first, line) = stretch[0];
+            let (last, _) = stretch[stretch.len() - 1];
             let end = if last > first { format!("-{last}") } else { String::new() };
             (first, format!("{}:{first}{end} in {}", in_line(&self.path), in_line(&line.function)))
         };

@@ -46,7 +46,8 @@ fn stored_parts_add_up_unless_they_are_about_another_patch() {
 
 #[test]
 fn a_patch_that_does_not_fit_the_build_is_refused() {
-    let (own, path) = (source("/b/src/f.c", &[]), PathBuf::from("/b/src/f.c"));
+    let own = source("/b/src/f.c", &[]);
+    let path = PathBuf::from("/b/src/f.c");
     let error = |build: &[SourceFile], text| find(DIFF, build, text).unwrap_err();
     let is_stale = SourceFile { is_newer_than_build: true, ..own.clone() };
     assert_eq!(error(&[is_stale], SOURCE), PatchError::NotBuilt(path.clone()));

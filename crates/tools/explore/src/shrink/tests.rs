@@ -63,7 +63,8 @@ fn entries_that_follow_others_stay_when_those_go() {
         };
     }
     let (left, _, _) = shrink(scenario, 10_000, &|scenario| has_crash_of(scenario, "n5"));
-    let (when, id) = (&left.timeline[0].when, left.timeline[0].id.as_str());
+    let when = &left.timeline[0].when;
+    let id = left.timeline[0].id.as_str();
     assert_eq!((left.timeline.len(), id), (1, "crash-1"));
     assert!(matches!(when, When::At(_)), "{when:?}");
 }
@@ -138,7 +139,8 @@ fn a_drawn_expectation_keeps_its_drill_and_the_earlier_ones() {
     let steps = [step(1, "a", "1"), step(2, "b", "7"), step(3, "b", "3"), step(4, "c", "4")].join(", ");
     let text = format!(r#"{{ "name": "a", "until": "5s", "seed": 1, "timeline": [{steps}] }}"#);
     let scenario = rcsim_scenario::parse(&text, "a", &rcsim_runner::vocabulary()).expect("it is valid");
-    let (known_weaknesses, servers) = (KnownWeaknesses::Allow, Servers::default());
+    let known_weaknesses = KnownWeaknesses::Allow;
+    let servers = Servers::default();
     let outcome = run_once(&scenario, known_weaknesses, &servers, &|| true).unwrap().unwrap();
     let signature = outcome.findings[0].signature.clone();
     let shrink = Shrink {
@@ -157,7 +159,8 @@ fn a_drawn_expectation_keeps_its_drill_and_the_earlier_ones() {
 fn two_commands_of_long_sessions_are_found_in_few_runs() {
     let mut scenario = Scenario::named("sessions");
     for number in 0..64 {
-        let (node, name) = (Target::Node("n1".to_owned()), "a".to_owned());
+        let node = Target::Node("n1".to_owned());
+        let name = "a".to_owned();
         let lines = (0..6).map(|line| format!("ECHO {number}-{line}")).collect();
         let action = match number % 2 {
             0 => Session::untracked_command(node, &name, lines),

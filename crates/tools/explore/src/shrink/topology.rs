@@ -15,7 +15,8 @@ pub(super) fn nodes(bench: &mut ShrinkState<'_>) {
 }
 
 fn smaller(scenario: &Scenario) -> Vec<Scenario> {
-    let (masters, replicas) = (scenario.cluster.masters, scenario.cluster.replicas);
+    let masters = scenario.cluster.masters;
+    let replicas = scenario.cluster.replicas;
     let without_replica =
         (0..replicas).map(|rank| Fewer { masters, replicas, without: Without::Replica(rank) });
     let without_master = (0..masters).filter(|_| masters > 1).map(|master| Fewer {
@@ -124,7 +125,8 @@ impl Fewer {
             return Some(node);
         }
         // The masters come first, then the first replica of each, then the second.
-        let (master, row) = (node % masters, node / masters);
+        let master = node % masters;
+        let row = node / masters;
         match without {
             Without::Master(gone) if master == gone => None,
             Without::Master(gone) => Some(row * (masters - 1) + master - u16::from(master > gone)),

@@ -134,14 +134,17 @@ impl Project<'_> {
                     start.image
                 ));
             }
-            if let Some(version) = start.version.filter(|_| image::kind(&start.image).1.starts_with("sha256"))
+            if let Some(version) = start.version
+                && image::kind(&start.image).1.starts_with("sha256")
             {
                 import.assume(format!(
                     "an image that is named only by its digest is assumed to be {version}; --set \
                      cluster.version=... chooses another version"
                 ));
             }
-            if let Some(version) = start.version.filter(|_| image::is_valkey_7(&start.image)) {
+            if let Some(version) = start.version
+                && image::is_valkey_7(&start.image)
+            {
                 import.note(format!("{} is a fork of Redis 7.2, and is simulated as {version}", start.image));
             }
             if start.mounts.iter().any(mounts::Mount::is_on_windows) {
@@ -153,7 +156,8 @@ impl Project<'_> {
             }
             let is_root = |user: &String| ["root", "0"].contains(&user.split(':').next().unwrap_or_default());
             let is_unprivileged = service.user.as_ref().map_or(is_bitnami, |user| !is_root(user));
-            let (data, log) = (data_folder(node), &node.configured.settings.logfile);
+            let data = data_folder(node);
+            let log = &node.configured.settings.logfile;
             // The entrypoint of the official images hands over only the working directory.
             let is_closed = |path: &String| {
                 is_unprivileged || (start.is_unprivileged && !path.starts_with(&start.folder))
@@ -196,7 +200,8 @@ impl Project<'_> {
     /// Notes a creator that tries once, at once, while Docker may still be starting the nodes.
     fn note_race(&self, import: &mut Import<'_>) {
         for container in &self.containers {
-            let (service, rehearsal) = (container.service, &container.rehearsal);
+            let service = container.service;
+            let rehearsal = &container.rehearsal;
             let retries =
                 ["until ", "while "].iter().any(|word| container.script_with_files().contains(word));
             let waits =

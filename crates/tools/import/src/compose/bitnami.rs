@@ -95,7 +95,8 @@ impl Bitnami<'_> {
 
     /// The reason why the container does not work or is not simulated, and the next step.
     fn objection(&self) -> Option<(String, String)> {
-        let (variables, prefix) = (&self.variables, self.variables.prefix);
+        let variables = &self.variables;
+        let prefix = self.variables.prefix;
         let has_password = variables.own("PASSWORD").is_some();
         let is_creator = self.is_cluster && variables.says("CLUSTER_CREATOR", false);
         // Its redis-cli gets the password from the script only in later versions.
@@ -129,8 +130,8 @@ impl Bitnami<'_> {
 
     fn server(&self, arguments: &[String], import: &Import<'_>) -> StartedServer {
         let Bitnami { name, variables, start, .. } = self;
-        let (path, folder) =
-            (format!("/opt/bitnami/{name}/etc/{name}.conf"), format!("/bitnami/{name}/data"));
+        let path = format!("/opt/bitnami/{name}/etc/{name}.conf");
+        let folder = format!("/bitnami/{name}/data");
         let read =
             |path: &str| start.system.read(&start.mounts, path, import.surroundings).map(|text| text + "\n");
         let mounted = |file: &str| read(&format!("/opt/bitnami/{name}/mounted-etc/{file}.conf"));

@@ -266,7 +266,8 @@ fn cluster(project: &Project<'_>, programs: &[Planned]) -> Cluster {
     let nodes = Vec::from_iter(project.simulated_servers());
     let pairs: Vec<Vec<(String, String)>> = nodes.iter().map(|node| settings(node)).collect();
     let shared = shared_settings(&pairs, project.nodes.len());
-    let (machines, forwards) = (project.machine_addresses(), project.called_forwards());
+    let machines = project.machine_addresses();
+    let forwards = project.called_forwards();
     let published = project.published_at(&machines, project.ports_towards_nodes());
     let version =
         |node: &ContainerServer| project.containers[node.container].start.version.unwrap_or_default();

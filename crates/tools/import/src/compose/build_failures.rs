@@ -48,7 +48,8 @@ pub(super) fn check(built: &BuiltImage, service: &Service, import: &mut Import<'
 /// The reason why a build that once worked probably fails today. This is no error: rcsim cannot see the package servers,
 /// and Docker does not build an image again that the user already has.
 fn outdated_step(built: &BuiltImage) -> Option<String> {
-    let (base, steps) = (&built.base, built.commands());
+    let base = &built.base;
+    let steps = built.commands();
     let has = |words: &[&str]| words.iter().any(|word| steps.contains(word));
     let is_based_on = |names: &[&str]| {
         names.iter().any(|name| {
@@ -102,7 +103,8 @@ fn failure(built: &BuiltImage, import: &Import<'_>) -> Option<(String, &'static 
 /// Whether the image has one of the archived Debian releases. Those of Redis 3 and 4 all do, and so do
 /// the patch releases that were replaced before Debian 11 appeared.
 fn has_archived_debian(image: &str) -> bool {
-    let (system, tag) = (ImageSystem::of(image), image::kind(image).1);
+    let system = ImageSystem::of(image);
+    let tag = image::kind(image).1;
     let numbers: Vec<u32> = tag.split('.').map_while(|number| number.parse().ok()).collect();
     let is_old_patch = matches!(numbers[..], [5, 0, ..=12] | [6, 0, ..=14] | [6, 2, ..=4]);
     let is_old_redis = system.official.is_some()

@@ -72,7 +72,8 @@ impl Project<'_> {
 
     /// The sets of nodes that a container joins: one for each `--cluster create`, and one for all other steps.
     fn joined_by(&self, container: &Container<'_>) -> Vec<BTreeSet<usize>> {
-        let (mut sets, mut by_hand) = (Vec::new(), BTreeSet::new());
+        let mut sets = Vec::new();
+        let mut by_hand = BTreeSet::new();
         for call in container.calls() {
             let nodes = self.nodes_of(container, call);
             if call.created().is_some() || call.has_word("add-node") {
@@ -94,7 +95,8 @@ impl Project<'_> {
         let bare: Vec<usize> = (0..self.nodes.len()).filter(is_bare).collect();
         let namespace = |container: usize| &self.namespaces[self.containers[container].namespace];
         let can_meet = |one: usize, other: usize| {
-            let (one, other) = (namespace(one), namespace(other));
+            let one = namespace(one);
+            let other = namespace(other);
             (one.is_host && other.is_host) || !one.networks.is_disjoint(&other.networks)
         };
         let has_one_cluster = groups.len() == 1;

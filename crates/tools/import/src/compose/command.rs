@@ -43,7 +43,9 @@ fn checked(text: &str, place: TextRange, import: &mut Import<'_>) -> Option<Spli
 }
 
 fn split(text: &str) -> Result<Split, &'static str> {
-    let (mut split, mut word, mut letters) = (Split::default(), None::<String>, text.chars());
+    let mut split = Split::default();
+    let mut word = None::<String>;
+    let mut letters = text.chars();
     // The sign that closes the open quote, or the open `$(` or backtick.
     let mut closer = None;
     while let Some(letter) = letters.next() {

@@ -97,7 +97,8 @@ pub(super) fn names_a_file(argv: &[String]) -> bool {
 
 /// Reads the configuration of a server. After an error, which is reported, the result has the lines that were accepted.
 pub(super) fn configure(at: ServerStart<'_>, import: &mut Import<'_>) -> Configured {
-    let (release, version) = (ImageRelease::of(at.image, at.version), at.version.unwrap_or_default());
+    let release = ImageRelease::of(at.image, at.version);
+    let version = at.version.unwrap_or_default();
     let configured = Configured {
         settings: Settings::of(version),
         version,
@@ -131,12 +132,15 @@ pub(super) fn configure(at: ServerStart<'_>, import: &mut Import<'_>) -> Configu
     };
     start.text(&lines_of_arguments(options), None);
     start.configured.is_replica = start.replica_of.is_some();
-    if let Some((place, line)) = start.replica_of.take().filter(|_| start.configured.settings.cluster_enabled)
+    if let Some((place, line)) = start.replica_of.take()
+        && start.configured.settings.cluster_enabled
     {
         let error = LineError::Refused(Reason::Invalid("replicaof directive not allowed in cluster mode"));
         start.refuse_line(place, &error, &line);
     }
-    if let Some((place, name)) = start.module_setting.take().filter(|_| !start.has_module) {
+    if let Some((place, name)) = start.module_setting.take()
+        && !start.has_module
+    {
         let message =
             format!("\"{name}\" cannot be simulated: it is the setting of a module, and none is loaded");
         start.refuse(code::NOT_SIMULATED, place, message);
@@ -210,9 +214,12 @@ impl ConfigStart<'_, '_> {
     /// Turns the lines of `aclfile` into `user` lines, because the disk of a simulated node starts empty.
     fn read_acl_file(&mut self) {
         let path = std::mem::take(&mut self.configured.settings.aclfile);
-        let Some(place) = self.configured.origin.remove("aclfile").filter(|_| !path.is_empty()) else {
+        let Some(place) = self.configured.origin.remove("aclfile") else {
             return;
         };
+        if path.is_empty() {
+            return;
+        }
         let missing_conf = self.configured.missing.take();
         let source = self.find(&self.absolute(&path), place);
         let is_folder = std::mem::replace(&mut self.configured.missing, missing_conf).is_some();
@@ -409,7 +416,8 @@ impl ConfigStart<'_, '_> {
         if !self.import.diagnostics.says_nothing_at(place) {
             return;
         }
-        let (text, image) = (shown(line), self.at.image);
+        let text = shown(line);
+        let image = self.at.image;
         let is_simulated = !matches!(error, LineError::Refused(Reason::NotSimulated(_)));
         let is_malformed = matches!(error, LineError::WrongNumber | LineError::UnbalancedQuotes);
         let (code, message) = match self.release.exact {
@@ -470,7 +478,10 @@ fn help(line: &str, error: &LineError) -> Option<String> {
     if line.contains('\r') {
         return Some("a carriage return alone ends no line: save the file with LF or CRLF".to_owned());
     }
-    let name = line.split_whitespace().next().filter(|_| *error == LineError::Unknown)?;
+    let name = line.split_whitespace().next()?;
+    if *error != LineError::Unknown {
+        return None;
+    }
     rcsim_scenario::releases_with(name).map(|releases| format!("this setting exists in {releases}"))
 }
 
@@ -524,7 +535,8 @@ fn judge(configured: &Configured, at: ServerStart<'_>, import: &mut Import<'_>) 
     let mut simulated = Settings::of(version);
     let written = Settings::names().filter_map(|it| Some((it, *configured.origin.get(it.name)?)));
     for (directive, place) in written.take(configured.origin.len()) {
-        let (name, value) = (directive.name, settings.get(directive.name).unwrap_or_default());
+        let name = directive.name;
+        let value = settings.get(directive.name).unwrap_or_default();
         if directive.effect != DirectiveEffect::Live || !directive.is_in(version) {
             import.ignore(name, place);
         } else if let Err(error) = simulated.set_in(Releases::of(version), name, &value) {

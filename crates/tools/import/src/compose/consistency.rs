@@ -12,9 +12,12 @@ use super::{Import, merge, paths, plain};
 /// Reports contradictions in the services that start, and their references to what the project lacks.
 pub(super) fn check(root: &TreeNode, chosen: &[&Field], import: &mut Import<'_>) {
     let names = |key: &str| section(root, key).iter().map(|field| field.key.as_str()).gather::<BTreeSet<_>>();
-    let (all, networks) = (names("services"), names("networks"));
+    let all = names("services");
+    let networks = names("networks");
     let started: BTreeSet<&str> = chosen.iter().map(|field| field.key.as_str()).gather();
-    let (mut mistakes, mut containers, mut waits) = (Vec::new(), BTreeSet::new(), LiteMap::new_vec());
+    let mut mistakes = Vec::new();
+    let mut containers = BTreeSet::new();
+    let mut waits = LiteMap::new_vec();
     for Field { key: name, value: service, .. } in chosen {
         mistakes.extend(contradictions(service));
         for network in section(service, "networks") {
@@ -85,7 +88,8 @@ fn contradictions(service: &TreeNode) -> Vec<(TextRange, String)> {
         mode.filter(|_| !section(service, "networks").is_empty()),
         "a service has network_mode or networks, not both",
     );
-    let (scale, replicas) = (service.get("scale"), inner("deploy", "replicas"));
+    let scale = service.get("scale");
+    let replicas = inner("deploy", "replicas");
     refuse(
         scale.filter(|scale| replicas.is_some_and(|it| plain(it) != plain(scale))),
         "scale and deploy.replicas differ",
@@ -127,7 +131,8 @@ pub(super) fn engine_conflict(service: &TreeNode) -> Option<(String, TextRange)>
     let has_value = |key: &&str| {
         service.get(key).is_some_and(|it| !texts(Some(it)).is_empty() || !it.elements().is_empty())
     };
-    if let Some(key) = ["ports", "hostname", "extra_hosts"].into_iter().find(has_value).filter(|_| is_shared)
+    if let Some(key) = ["ports", "hostname", "extra_hosts"].into_iter().find(has_value)
+        && is_shared
     {
         return Some((
             format!("\"{key}\" conflicts with the network of another container"),

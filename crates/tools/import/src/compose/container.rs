@@ -71,8 +71,10 @@ pub(super) fn project<'f>(file: &'f File, import: &mut Import<'_>) -> Option<Pro
     starts.shared_sort_by_key(|(.., start)| start.servers.is_empty());
     let members: Vec<(&Service, u32)> =
         starts.iter().map(|(service, number, _)| (*service, *number)).collect();
-    let (namespaces, indices) =
-        network::namespaces(file, &members, import).filter(|_| !import.diagnostics.has_errors())?;
+    let (namespaces, indices) = network::namespaces(file, &members, import)?;
+    if import.diagnostics.has_errors() {
+        return None;
+    }
     let hosts = Arc::new(host_names(file, &members, &namespaces, &indices));
     let replicated = members.iter().zip(&indices).filter(|((service, _), _)| service.replicas > 1);
     let lines: String = replicated
@@ -88,7 +90,9 @@ pub(super) fn project<'f>(file: &'f File, import: &mut Import<'_>) -> Option<Pro
             && indices.iter().filter(|other| **other == namespace).count() == 1;
         let network =
             StageNetwork { own: Some(namespaces[namespace].address), hosts: Arc::clone(&hosts), is_private };
-        let (name, rehearsal, health) = (free_name(&base, &mut names), Rehearsal::default(), Health::Assumed);
+        let name = free_name(&base, &mut names);
+        let rehearsal = Rehearsal::default();
+        let health = Health::Assumed;
         containers.push(Container {
             service,
             name,

@@ -101,7 +101,8 @@ impl<'p> NodeCommands<'p> {
 
 /// The address at which the others can meet a node.
 fn address(project: &Project<'_>, node: &ContainerServer, is_one_machine: bool) -> String {
-    let (settings, container) = (&node.configured.settings, &project.containers[node.container]);
+    let settings = &node.configured.settings;
+    let container = &project.containers[node.container];
     let announced_port =
         if settings.cluster_announce_port == 0 { settings.port } else { settings.cluster_announce_port };
     let announced = &settings.cluster_announce_ip;

@@ -59,10 +59,12 @@ pub(super) fn read(build: &Build, import: &Import<'_>) -> Result<BuiltImage, Str
         build.inline.clone().map_or_else(|| import.surroundings.read(&path).or_else(in_lower_case), Ok)?;
     let mut image = BuiltImage::default();
     let mut arguments: BTreeMap<String, String> = BTreeMap::new();
-    let (mut stages, mut stage): (BTreeMap<String, BuiltImage>, Option<String>) = (BTreeMap::new(), None);
+    let mut stages: BTreeMap<String, BuiltImage> = BTreeMap::new();
+    let mut stage: Option<String> = None;
     for (line, document) in instructions(&text) {
         let (instruction, rest) = line.split_once(char::is_whitespace).unwrap_or((&line, ""));
-        let (written, rest) = (rest.trim(), filled(rest.trim(), &arguments));
+        let written = rest.trim();
+        let rest = filled(rest.trim(), &arguments);
         match instruction.to_ascii_uppercase().as_str() {
             "FROM" if stage.is_some() && stage == build.target => break,
             "FROM" => {
@@ -117,7 +119,9 @@ pub(super) fn read(build: &Build, import: &Import<'_>) -> Result<BuiltImage, Str
             }
             "RUN" => {
                 let mut command = written;
-                while let Some((_, rest)) = command.split_once(' ').filter(|_| command.starts_with("--")) {
+                while let Some((_, rest)) = command.split_once(' ')
+                    && command.starts_with("--")
+                {
                     command = rest.trim_start();
                 }
                 let text = match command.chars().next() {
@@ -157,7 +161,9 @@ impl BuiltImage {
 
 /// The instructions of a Dockerfile, each on one line, and each with its here-document up to and with the end marker.
 fn instructions(text: &str) -> Vec<(String, String)> {
-    let (mut found, mut lines, mut whole) = (Vec::new(), text.lines(), String::new());
+    let mut found = Vec::new();
+    let mut lines = text.lines();
+    let mut whole = String::new();
     while let Some(line) = lines.next() {
         if line.trim().is_empty() || line.trim_start().starts_with('#') {
             continue;
@@ -261,7 +267,8 @@ fn unquoted(text: &str) -> &str {
 
 /// Replaces `$NAME`, `${NAME}` and `${NAME:-default}`.
 fn filled(text: &str, arguments: &BTreeMap<String, String>) -> String {
-    let (mut result, mut rest) = (String::new(), text);
+    let mut result = String::new();
+    let mut rest = text;
     while let Some((before, behind)) = rest.split_once('$') {
         result.push_str(before);
         let (inside, after) = match behind.strip_prefix('{').and_then(|rest| rest.split_once('}')) {
@@ -304,7 +311,8 @@ pub(super) fn run_steps(
             continue;
         }
         system.official = system.official.filter(|_| is_known);
-        let (folder, environment) = (working_folder(&image.base, folder), variables.clone());
+        let folder = working_folder(&image.base, folder);
+        let environment = variables.clone();
         let stage =
             Stage { system, mounts: &image.files, folder, environment, network: StageNetwork::default() };
         let step = rehearse(&(script::first_line(system.sh) + text), &stage, import.surroundings);

@@ -33,7 +33,10 @@ impl Project<'_> {
             self.nodes.iter().map(|node| self.nodes_file(node, import)).collect();
         let with_files =
             || self.nodes.iter().zip(&files).filter_map(|(node, file)| Some((node, file.as_ref()?)));
-        let (node, file) = with_files().next().filter(|_| !import.diagnostics.has_errors())?;
+        let (node, file) = with_files().next()?;
+        if import.diagnostics.has_errors() {
+            return None;
+        }
         let is_stale =
             with_files().any(|(node, file)| file.rows.is_empty() || self.has_stale_address(node, file));
         let may_reset = |it: &Container<'_>| {
@@ -51,7 +54,8 @@ impl Project<'_> {
                          with new node IDs and without data".to_owned());
         } else {
             let (node, file) = with_files().find(|(_, file)| file.damage.is_some()).unwrap_or((node, file));
-            let (name, path) = (&node.name, &file.path);
+            let name = &node.name;
+            let path = &file.path;
             let message = match &file.damage {
                 Some(damage) => format!("\"{name}\" would not start with its {path}: {damage}"),
                 None => format!("\"{name}\" starts from the {path} that lies there, which is not simulated"),
@@ -100,11 +104,14 @@ impl Project<'_> {
         if moves_slots || ids.len() != self.nodes.len() || !files.iter().flatten().all(knows_all) {
             return None;
         }
-        let (mut masters, mut meetings, mut replicas) = (String::new(), String::new(), String::new());
+        let mut masters = String::new();
+        let mut meetings = String::new();
+        let mut replicas = String::new();
         for (index, (node, row)) in self.nodes.iter().zip(&own_rows).enumerate() {
             let cli = commands.cli_for(node);
             for (first, last) in row.slots.runs() {
-                let (first, last) = (first.number(), last.number());
+                let first = first.number();
+                let last = last.number();
                 masters += &format!("{cli} CLUSTER ADDSLOTSRANGE {first} {last}\n");
             }
             masters += &format!("{cli} CLUSTER SET-CONFIG-EPOCH {}\n", index + 1);

@@ -25,7 +25,8 @@ pub(super) struct EnvFile<'a> {
 
 /// Adds the variables of a file to `values`; `None` if there was an error, which has been reported.
 pub(super) fn read(file: &EnvFile<'_>, values: &mut Values, import: &mut Import<'_>) -> Option<()> {
-    let (name, text) = (file.path.trim_start_matches("./"), without_mark(file.text));
+    let name = file.path.trim_start_matches("./");
+    let text = without_mark(file.text);
     let source = match import.diagnostics.source_of(name) {
         Some(known) if import.diagnostics.text_of(known) == text => known,
         _ => import.diagnostics.add_source(SourceText { name: name.to_owned(), text: text.to_owned() }),
@@ -149,7 +150,8 @@ fn split_line(text: &str) -> (&str, &str) {
 
 /// The text up to the closing quote, and the text after it. An escaped quote loses its backslash.
 fn split_quoted(text: &str, quote: char) -> Option<(String, &str)> {
-    let (mut inside, mut letters) = (String::new(), text.chars());
+    let mut inside = String::new();
+    let mut letters = text.chars();
     loop {
         match letters.next()? {
             letter if letter == quote => return Some((inside, letters.as_str())),
@@ -175,7 +177,8 @@ fn unescape(text: &str) -> String {
         ('\\', "\\"),
         ('$', "$$"),
     ];
-    let (mut result, mut rest) = (String::new(), text);
+    let mut result = String::new();
+    let mut rest = text;
     while let Some((before, after)) = rest.split_once('\\') {
         result.push_str(before);
         let octal = after.strip_prefix('0').and_then(|digits| u8::from_str_radix(digits.get(..3)?, 8).ok());

@@ -14,7 +14,8 @@ pub(super) type Environment = Vec<(String, String)>;
 pub(super) fn read(service: &TreeNode, import: &mut Import<'_>) -> Environment {
     let written = service.get("environment").map_or_else(Vec::new, |node| own(node, import));
     let set = || written.iter().filter_map(|(name, value)| Some((name.clone(), value.clone()?)));
-    let (own, mut from_files): (Values, _) = (set().gather(), Values::new());
+    let own: Values = set().gather();
+    let mut from_files = Values::new();
     for file in service.get("env_file").map(TreeNode::elements).unwrap_or_default() {
         read_file(file, &own, &mut from_files, import);
     }

@@ -114,7 +114,9 @@ fn share_builds(services: &mut [Service]) {
 fn chosen<'t>(list: &'t TreeNode, import: &mut Import<'_>) -> Option<Vec<&'t Field>> {
     let active = import.profiles.clone();
     let is_active = |name: &String| active.iter().any(|one| one == name || one == "*");
-    let (mut chosen, mut others, mut known) = (Vec::new(), Vec::new(), Vec::<String>::new());
+    let mut chosen = Vec::new();
+    let mut others = Vec::new();
+    let mut known = Vec::<String>::new();
     for field in list.fields() {
         let own: Vec<String> = texts(field.value.get("profiles"));
         if own.is_empty() || own.iter().any(is_active) {

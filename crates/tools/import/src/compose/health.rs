@@ -67,7 +67,8 @@ pub(super) fn read(service: &TreeNode) -> Option<HealthCheck> {
 
 /// A duration such as `1m30s` or `0.5s`.
 fn milliseconds(text: &str) -> Option<u64> {
-    let (mut total_us, mut rest) = (0_u64, text);
+    let mut total_us = 0_u64;
+    let mut rest = text;
     while !rest.is_empty() {
         let (number, after) = rest.split_at(rest.find(char::is_alphabetic)?);
         let (unit, after) = after.split_at(after.find(|it: char| !it.is_alphabetic()).unwrap_or(after.len()));
@@ -133,7 +134,8 @@ impl Project<'_> {
     fn health_of(&self, index: usize, awaited: &BTreeSet<&str>, import: &mut Import<'_>) -> Health {
         let container = &self.containers[index];
         let service = container.service;
-        let (is_awaited, has_nodes) = (awaited.contains(service.name.as_str()), self.has_nodes(index));
+        let is_awaited = awaited.contains(service.name.as_str());
+        let has_nodes = self.has_nodes(index);
         if !has_nodes && container.script.is_none() {
             return Health::Assumed;
         }
@@ -157,7 +159,9 @@ impl Project<'_> {
         let mut stage = container.stage();
         stage.network.is_private = false;
         let rehearsal = rehearse(&(script::first_line(stage.system.sh) + &test), &stage, import.surroundings);
-        if let Some(program) = rehearsal.lacking.first().filter(|_| rehearsal.status() != Some(0)) {
+        if let Some(program) = rehearsal.lacking.first()
+            && rehearsal.status() != Some(0)
+        {
             let message = format!(
                 "\"{}\" never becomes healthy: the image {} has no {program}",
                 service.name, stage.system.name

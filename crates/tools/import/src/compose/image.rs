@@ -120,7 +120,8 @@ fn version(image: &str) -> Option<Version> {
     // client-libs-test marks its builds of Redis Stack with this prefix.
     let mut numbers =
         tag.trim_start_matches("rs-").split(['.', '-', '@']).map(|part| part.parse::<u32>().ok());
-    let (major, minor) = (numbers.next().flatten(), numbers.next().flatten());
+    let major = numbers.next().flatten();
+    let minor = numbers.next().flatten();
     // Redis Stack ended with 7.4, and the last image that Grokzen published has Redis 7.
     let has_ended = kind == ImageKind::RedisStack || (major.is_none() && image.contains("grokzen/"));
     let newest_major = if has_ended { 7 } else { u32::MAX };
@@ -322,7 +323,8 @@ fn as_grokzen_fork(image: &str, service: &Service, import: &mut Import<'_>) -> O
 fn container(service: &Service, image: &str, built: &BuiltImage) -> ContainerStart {
     let kind = kind(image).0;
     let usual_folder = if kind == ImageKind::Unknown { "/" } else { DATA };
-    let (compiled_server, steps) = (built.compiled_server(), built.commands());
+    let compiled_server = built.compiled_server();
+    let steps = built.commands();
     let mut start = ContainerStart {
         mounts: service.mounts.iter().chain(&built.files).cloned().collect(),
         folder: service.folder.as_deref().or(built.folder.as_deref()).unwrap_or(usual_folder).to_owned(),

@@ -129,7 +129,9 @@ pub(super) fn split_name(text: &str) -> (&str, &str) {
 /// The position of the brace that closes the one before this text. If the braces of the line are not balanced, Docker
 /// takes its last one.
 fn closing_brace(text: &str) -> Option<usize> {
-    let (mut open, mut last, mut follows_opening) = (1_usize, None, false);
+    let mut open = 1_usize;
+    let mut last = None;
+    let mut follows_opening = false;
     for (index, byte) in text.bytes().enumerate().take_while(|(_, byte)| *byte != b'\n') {
         // Docker does not count a brace that directly follows an opening one.
         let counts = !std::mem::take(&mut follows_opening);

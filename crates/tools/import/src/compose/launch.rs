@@ -63,7 +63,8 @@ pub(super) fn start(
     let words = server_in_shell(&words).unwrap_or(words);
     if is_server(&words) {
         check_operators(&words, service, import)?;
-        let (folder, files) = (start.folder.clone(), start.system.files.clone());
+        let folder = start.folder.clone();
+        let files = start.system.files.clone();
         start.servers.push(StartedServer { argv: words, folder, files, ..StartedServer::default() });
         return Some(start);
     }
@@ -177,7 +178,8 @@ impl ShellCall<'_> {
         let (program, mut operands) = words.split_first()?;
         let program =
             program.rsplit('/').next().filter(|name| ["sh", "bash", "ash", "dash"].contains(name))?;
-        let (mut options, mut is_text) = (String::new(), false);
+        let mut options = String::new();
+        let mut is_text = false;
         while let Some((option, rest)) = operands.split_first().filter(|(first, _)| first.starts_with('-')) {
             operands = rest;
             for letter in option.chars().filter(|_| !option.starts_with("--")) {

@@ -106,7 +106,9 @@ pub(super) fn merge(below: &mut TreeNode, mut above: TreeNode, path: &[&str], im
         },
         (TreeData::Object(_) | TreeData::List(_), data) => {
             let above = TreeNode { data, ..above };
-            let (key, old, new) = (path.last().unwrap_or(&""), below.describe(), above.describe());
+            let key = path.last().unwrap_or(&"");
+            let old = below.describe();
+            let new = above.describe();
             import.error_once(
                 code::NOT_COMPOSE,
                 above.place,

@@ -269,7 +269,9 @@ impl ComposeProject {
         debug_assert!(scenario.is_some() || diagnostics.has_errors(), "a file was refused without a word");
         let mut imported =
             scenario.map(|scenario| Imported { scenario, ignored, notes, conditions, creation, local_ports });
-        if let Some(imported) = imported.as_mut().filter(|_| !self.keeps_passwords) {
+        if let Some(imported) = imported.as_mut()
+            && !self.keeps_passwords
+        {
             imported.replace_passwords_among(&passwords.words, &self.typed);
         }
         (imported, diagnostics)

@@ -67,7 +67,9 @@ pub(super) fn read(service: &TreeNode, declared: &Declared, import: &mut Import<
         {
             let message = format!("the volume \"{name}\" is not declared under \"volumes\"");
             let said = import.error_once(code::NOT_COMPOSE, mount.place, message);
-            if let Some(said) = said.filter(|_| name.contains(['/', '.'])) {
+            if let Some(said) = said
+                && name.contains(['/', '.'])
+            {
                 said.help(format!("a path beside the compose file begins with ./, as in ./{name}"));
             }
         }
@@ -221,7 +223,8 @@ fn resolve(path: &str, link: &dyn Fn(&str) -> Option<String>) -> Option<String> 
         return None;
     }
     let mut pending: Vec<String> = path.rsplit('/').map(str::to_owned).collect();
-    let (mut resolved, mut links) = (String::new(), 0);
+    let mut resolved = String::new();
+    let mut links = 0;
     while let Some(name) = pending.pop() {
         match name.as_str() {
             "" | "." => (),
@@ -295,7 +298,8 @@ pub(super) fn targets(mounts: &[Mount]) -> impl Iterator<Item = &str> {
 
 /// The name by which all containers know a path in a volume or in a mounted folder.
 pub(super) fn source_of(mounts: &[Mount], path: &str) -> Option<String> {
-    let (mount, (source, _)) = (nearest(mounts, path)?, kept(mounts, path)?);
+    let mount = nearest(mounts, path)?;
+    let (source, _) = kept(mounts, path)?;
     Some(format!("{}{}", source.trim_end_matches('/'), &path[mount.target.len()..]))
 }
 

@@ -103,7 +103,8 @@ fn subnet(network: &TreeNode, import: &mut Import<'_>) -> Option<(Ipv4Addr, u8)>
     let node = subnets.clone().find(|node| !plain(node).unwrap_or_default().contains("::"))?;
     let text = plain(node).unwrap_or_default();
     let parsed = text.split_once('/').and_then(|(first, bits)| {
-        let (first, bits): (Ipv4Addr, u8) = (first.parse().ok()?, bits.parse().ok()?);
+        let first: Ipv4Addr = first.parse().ok()?;
+        let bits: u8 = bits.parse().ok()?;
         (8..=30).contains(&bits).then_some((first, bits))
     });
     if let Some((first, bits)) = parsed.filter(|(first, bits)| u32::from(*first) << bits != 0) {

@@ -88,7 +88,8 @@ impl Base<'_> {
         if volume.get("type").and_then(TreeNode::text) == Some("bind") {
             self.rewrite(child(volume, "source"));
         } else if let TreeData::Text(text) = &mut volume.data
-            && let Some((source, rest)) = text.split_once(':').filter(|_| text.starts_with(['.', '/', '~']))
+            && let Some((source, rest)) = text.split_once(':')
+            && text.starts_with(['.', '/', '~'])
         {
             *text = format!("{}:{rest}", self.join(source));
         }

@@ -66,6 +66,7 @@ fn parse(text: &str) -> Option<Vec<Port>> {
 
 fn range(text: &str) -> Option<std::ops::RangeInclusive<u16>> {
     let (first, last) = text.split_once('-').unwrap_or((text, text));
-    let (first, last) = (first.trim().parse().ok()?, last.trim().parse().ok()?);
+    let first = first.trim().parse().ok()?;
+    let last = last.trim().parse().ok()?;
     (first > 0 && first <= last).then_some(first..=last)
 }

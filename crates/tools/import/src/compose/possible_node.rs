@@ -44,7 +44,8 @@ pub(super) struct PossibleNode {
 
 impl PossibleNode {
     pub(super) fn new(service: &Service, cause: UnreadCause) -> PossibleNode {
-        let (has_build, has_image) = (service.build.is_some(), service.image.is_some());
+        let has_build = service.build.is_some();
+        let has_image = service.image.is_some();
         PossibleNode { service: service.name.clone(), place: service.place, has_build, has_image, cause }
     }
 

@@ -106,7 +106,8 @@ impl Project<'_> {
         published: &[(usize, PublishedPort)],
         forwards: &BTreeMap<u16, (usize, u16)>,
     ) -> Vec<PublishedPort> {
-        let (namespace, settings) = (self.namespace_of(node), &node.configured.settings);
+        let namespace = self.namespace_of(node);
+        let settings = &node.configured.settings;
         let own = [settings.port, settings.bus_port()];
         let on_host = self.namespaces[namespace].is_host.then(|| self.published_at(machines, own.into()));
         let is_own = |(to, port): &&(usize, PublishedPort)| *to == namespace && own.contains(&port.to);
@@ -222,8 +223,8 @@ impl Project<'_> {
     pub(super) fn other_server_of(&self, from: &Container<'_>, call: &CliCall) -> Option<&ContainerServer> {
         let (host, port) = call.target();
         self.others.iter().find(|server| {
-            let (container, service) =
-                (&self.containers[server.container], self.containers[server.container].service);
+            let container = &self.containers[server.container];
+            let service = self.containers[server.container].service;
             let is_named = service.name == host
                 || service.aliases.iter().any(|(alias, _)| *alias == host)
                 || self.namespaces[container.namespace].address.to_string() == host;

@@ -67,8 +67,8 @@ fn grokzen_replicas(variables: &ImageVariables<'_>) -> u32 {
 /// The ports of the nodes of grokzen/redis-cluster with these variables.
 pub(super) fn grokzen_ports(environment: &[(String, String)]) -> Range<u32> {
     let variables = ImageVariables { all: environment, prefix: "" };
-    let (first, masters) =
-        (variables.number("INITIAL_PORT", 7_000), variables.number("MASTERS", 3).clamp(1, 100));
+    let first = variables.number("INITIAL_PORT", 7_000);
+    let masters = variables.number("MASTERS", 3).clamp(1, 100);
     first..first.saturating_add(masters * (grokzen_replicas(&variables) + 1))
 }
 
@@ -138,7 +138,9 @@ pub(super) fn grokzen(
     let environment = start.environment.clone();
     let variables = ImageVariables { all: &environment, prefix: "" };
     let ports = grokzen_ports(&environment);
-    let (first, count, replicas) = (ports.start, ports.end - ports.start, grokzen_replicas(&variables));
+    let first = ports.start;
+    let count = ports.end - ports.start;
+    let replicas = grokzen_replicas(&variables);
     let timeout_ms = if start.system.name.contains("valkey") { 15_000 } else { 5_000 };
     let settings = template_settings(service, import)
         .unwrap_or_else(|| format!("cluster-node-timeout {timeout_ms}\nappendonly yes\n"));
@@ -177,7 +179,8 @@ pub(super) fn client_libraries(
 ) -> ContainerStart {
     let environment = start.environment.clone();
     let variables = ImageVariables { all: &environment, prefix: "REDIS_" };
-    let (first, is_created) = (variables.number("PORT", 3_000), variables.says("CLUSTER", false));
+    let first = variables.number("PORT", 3_000);
+    let is_created = variables.says("CLUSTER", false);
     let count = variables.number("NODES", if is_created { 3 } else { 1 }).clamp(1, 1_000);
     // A text is one option list, whose parts are not split by Docker if they stand in a list.
     let options: Vec<String> =
@@ -187,7 +190,9 @@ pub(super) fn client_libraries(
         if is_created {
             conf += "cluster-enabled yes\ncluster-config-file nodes.conf\n";
         }
-        if let Some(password) = variables.own("PASSWORD").filter(|_| is_created) {
+        if let Some(password) = variables.own("PASSWORD")
+            && is_created
+        {
             let quoted = password.replace('\\', "\\\\").replace('"', "\\\"");
             conf += &format!("requirepass \"{quoted}\"\nmasterauth \"{quoted}\"\n");
         }

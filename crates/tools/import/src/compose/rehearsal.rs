@@ -156,7 +156,8 @@ pub(super) fn rehearse(text: &str, stage: &Stage<'_>, surroundings: &dyn Surroun
     let mut host = RehearsedHost::new(stage.system.clone(), stage.network.clone(), other_folder.clone());
     for _ in 0..MOST_ROUNDS {
         let notes = host.play(text, stage.folder, &stage.environment);
-        let (loaded, mut has_news) = (Arc::make_mut(&mut host.loaded), false);
+        let loaded = Arc::make_mut(&mut host.loaded);
+        let mut has_news = false;
         for path in notes.wanted_files {
             let text = stage.system.read(stage.mounts, &path, surroundings);
             has_news |= text.is_some();
@@ -195,7 +196,9 @@ pub(super) fn replay_in(text: &str, network: StageNetwork) -> Rehearsal {
 
 impl RehearsedHost {
     fn new(system: ImageSystem, network: StageNetwork, other_folder: Folder) -> RehearsedHost {
-        let (notes, starting, loaded) = (Arc::default(), Arc::default(), Arc::default());
+        let notes = Arc::default();
+        let starting = Arc::default();
+        let loaded = Arc::default();
         RehearsedHost { notes, starting, loaded, system: Arc::new(system), network, other_folder }
     }
 
@@ -244,13 +247,15 @@ impl RehearsedHost {
             Ok(server) => server,
             Err(status) => return status,
         };
-        let (files, folders) = (call.written(), call.made_folders());
+        let files = call.written();
+        let folders = call.made_folders();
         let mut notes = self.notes();
         let before = notes.servers.get(&server.port).cloned();
         if let Some(Some(_)) = before {
             // The port is taken. Another server is still recorded, so that the conflict is reported.
             if !server.is_sentinel && notes.rehearsal.servers.iter().all(|other| other.argv != server.argv) {
-                let (argv, folder) = (server.argv.clone(), call.folder().to_owned());
+                let argv = server.argv.clone();
+                let folder = call.folder().to_owned();
                 notes.rehearsal.servers.push(StartedServer {
                     argv,
                     folder,
@@ -262,8 +267,9 @@ impl RehearsedHost {
             return i32::from(!server.is_daemon);
         }
         notes.servers.insert(server.port, Some((call.process(), server.argv.clone())));
-        let (argv, folder, is_restart) =
-            (server.argv.clone(), call.folder().to_owned(), before == Some(None));
+        let argv = server.argv.clone();
+        let folder = call.folder().to_owned();
+        let is_restart = before == Some(None);
         let is_repeated =
             is_restart && notes.rehearsal.servers.iter().any(|it| it.is_restart && it.argv == argv);
         if !server.is_sentinel && !is_repeated {

@@ -80,7 +80,8 @@ impl Project<'_> {
 
     /// The time that scripts and health checks may take.
     pub(super) fn longest_start_ms(&self) -> u64 {
-        let (depths, mut checks) = (depths(self.file), BTreeMap::new());
+        let depths = depths(self.file);
+        let mut checks = BTreeMap::new();
         for container in self.containers.iter().filter(|container| container.health_id().is_some()) {
             let longest = checks.entry(depths[&*container.service.name]).or_insert(0);
             *longest = container.service.health.as_ref().map_or(0, |check| check.longest_ms()).max(*longest);
@@ -123,7 +124,10 @@ impl Project<'_> {
 
     /// A node that has not started when this container tries once to create the cluster.
     fn late_node(&self, creator: &Container<'_>) -> Option<&str> {
-        let text = creator.script.as_ref().filter(|_| creator.rehearsal.forms_a_cluster())?;
+        let text = creator.script.as_ref()?;
+        if !creator.rehearsal.forms_a_cluster() {
+            return None;
+        }
         if text.contains("until ") || text.contains("while ") {
             return None;
         }
@@ -157,7 +161,8 @@ impl Project<'_> {
     /// The ids of the programs that end before a service starts. Without `is_complete`, those that the others
     /// wait for are left out.
     fn awaited(&self, service: &Service, is_complete: bool) -> BTreeSet<String> {
-        let (mut ids, mut open) = (BTreeSet::new(), vec![service]);
+        let mut ids = BTreeSet::new();
+        let mut open = vec![service];
         let mut seen: BTreeSet<&String> = [&service.name].into_iter().gather();
         while let Some(service) = open.pop() {
             for (name, condition) in &service.waits_for {

@@ -31,7 +31,9 @@ pub(super) fn read(text: &str, place: TextRange, import: &mut Import<'_>) -> Opt
     let help = "this text is folded, so its lines are joined to one: write | instead of >, or end each command with ; or &&";
     match Script::new(text) {
         Ok(script) => {
-            if let Some(at) = swallowed(&script).filter(|_| is_folded) {
+            if let Some(at) = swallowed(&script)
+                && is_folded
+            {
                 let place = import.diagnostics.place_in(place, text, at);
                 let message = "this is an argument of the command before, and is not executed";
                 import.error(code::NOT_SIMULATED, place, message).help(help);
@@ -209,8 +211,8 @@ pub(super) fn complete(text: &str, rehearsal: &Rehearsal, stage: &Stage<'_>) -> 
         before +=
             &folder.map(|folder| format!("mkdir -p {}\n", shell_words::quote(folder))).unwrap_or_default();
         let end = (0..).map(|number| END.to_owned() + &"_".repeat(number)).find(|end| !content.contains(end));
-        let (end, newline) =
-            (end.unwrap_or_default(), if content.is_empty() || content.ends_with('\n') { "" } else { "\n" });
+        let end = end.unwrap_or_default();
+        let newline = if content.is_empty() || content.ends_with('\n') { "" } else { "\n" };
         before += &format!("cat > {} <<'{end}'\n{content}{newline}{end}\n", shell_words::quote(path));
     }
     let uses_files =

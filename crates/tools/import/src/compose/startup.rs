@@ -102,7 +102,9 @@ impl Project<'_> {
 
     fn check_folders(&self, node: &ContainerServer, import: &mut Import<'_>) {
         let container = &self.containers[node.container];
-        let (start, settings, data) = (&container.start, &node.configured.settings, data_folder(node));
+        let start = &container.start;
+        let settings = &node.configured.settings;
+        let data = data_folder(node);
         let files = [("logfile", &settings.logfile), ("cluster-config-file", &settings.cluster_config_file)];
         let of_files = files.into_iter().filter(|(_, file)| !file.is_empty());
         let of_files = of_files.map(|(name, file)| (name, absolute(&absolute(&data, file), "..")));
@@ -175,7 +177,8 @@ impl Project<'_> {
     /// A server ends if it cannot listen at an address of `bind`, and is not reached at other addresses.
     fn check_bind(&self, node: &ContainerServer, contacts: &[Contact<'_>], import: &mut Import<'_>) {
         let Some(place) = place_of(node, "bind") else { return };
-        let (bind, namespace) = (&node.configured.settings.bind, &self.namespaces[self.namespace_of(node)]);
+        let bind = &node.configured.settings.bind;
+        let namespace = &self.namespaces[self.namespace_of(node)];
         let is_foreign = |word: &&str| {
             word.parse::<std::net::Ipv4Addr>().map(IpAddr::V4).is_ok_and(|ip| {
                 !is_local(word)
@@ -212,7 +215,8 @@ impl Project<'_> {
 
     /// A node has one port here, so either all connections have TLS, or none.
     fn check_tls(&self, container: &Container<'_>, import: &mut Import<'_>) {
-        let (start, place) = (&container.start, container.service.argv_place);
+        let start = &container.start;
+        let place = container.service.argv_place;
         for call in container.calls() {
             let (host, port) = call.target();
             let has_tls = call.has_option(&["--tls"]);
@@ -349,7 +353,10 @@ fn check_end(container: &Container<'_>, import: &mut Import<'_>) {
     let rehearsal = &container.rehearsal;
     let is_certain =
         rehearsal.has_running_servers && !rehearsal.has_guessed && !import.diagnostics.has_errors();
-    let Some(status) = rehearsal.status().filter(|_| is_certain) else { return };
+    let Some(status) = rehearsal.status() else { return };
+    if !is_certain {
+        return;
+    }
     let error = rehearsal.errors.lines().last().filter(|_| status != 0);
     let message = format!(
         "the script of \"{}\" ends with status {status}, and the container takes its servers with it",
@@ -389,7 +396,8 @@ fn is_closed(container: &Container<'_>, folder: &str, import: &Import<'_>) -> bo
 
 /// Before 7.0 redis-cli passes the first host to CLUSTER MEET as it was typed.
 fn check_old_tool(container: &Container<'_>, import: &mut Import<'_>) {
-    let (image, place) = (&container.start.image, container.service.argv_place);
+    let image = &container.start.image;
+    let place = container.service.argv_place;
     for call in container.calls() {
         let met = match call.managed() {
             Some(_) if image::is_before_redis_5(image) && !call.is_trib() => {

@@ -146,7 +146,8 @@ pub(super) fn read(
     let mut number = |key, least, most, default| {
         of.and_then(|of| of.number(key, least, most, import)).unwrap_or(default) as usize
     };
-    let (primaries, replicas) = (number("primaries", 3, 16, 3), number("replicas_per_primary", 0, 5, 1));
+    let primaries = number("primaries", 3, 16, 3);
+    let replicas = number("replicas_per_primary", 0, 5, 1);
     let shard = |shard: usize| {
         let first = shard * (replicas + 1);
         (first..=first + replicas).map(|number| format!("valkey-{number}")).collect()

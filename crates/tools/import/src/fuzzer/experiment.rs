@@ -238,7 +238,9 @@ fn follow_no_circle(nodes: &[TreeNode], operations: &[WaveOperation], import: &m
             next = next.and_then(|earlier| operations.get(earlier)).and_then(|earlier| earlier.after);
         }
         let is_missing = operation.after.is_some_and(|after| after >= operations.len());
-        if let Some(after) = node.get("after").filter(|_| is_missing || next.is_some()) {
+        if let Some(after) = node.get("after")
+            && (is_missing || next.is_some())
+        {
             let message = match is_missing {
                 true => format!("this wave has only {} operations, counted from 0", operations.len()),
                 false => "this operation waits for itself".to_owned(),

@@ -98,7 +98,9 @@ fn scenario(root: &TreeNode, import: &mut FuzzerImport) -> Option<Scenario> {
         import.refuse(batch.key_place, "this is a batch, which runs other scenario files").help(help);
         return None;
     }
-    if let Some(components) = root.field("components").filter(|_| root.get("scenario_id").is_none()) {
+    if let Some(components) = root.field("components")
+        && root.get("scenario_id").is_none()
+    {
         let message = "this file defines an experiment; it is not a scenario";
         import.refuse(components.key_place, message).help("import a scenario file that uses an experiment");
         return None;

@@ -61,7 +61,8 @@ fn deployment(node: Option<&TreeNode>, import: &mut FuzzerImport) -> Option<Depl
     };
     let mut number =
         |key, least, most, default| of.and_then(|of| of.number(key, least, most, import)).unwrap_or(default);
-    let (shards, replicas) = (number("num_shards", 3, 16, 3), number("replicas_per_shard", 0, 5, 1));
+    let shards = number("num_shards", 3, 16, 3);
+    let replicas = number("replicas_per_shard", 0, 5, 1);
     let shard = |shard: u64| {
         let replicas = (0..replicas).map(move |replica| format!("shard-{shard}-replica-{replica}"));
         std::iter::once(format!("shard-{shard}-primary")).chain(replicas).collect()
@@ -117,7 +118,8 @@ fn chaos(node: &TreeNode, deployment: &Deployment, import: &mut FuzzerImport) ->
     let coordination = part("coordination", "the coordination of a chaos", &moments, &[], import);
     let [is_before, during, is_after] =
         moments.map(|key| coordination.and_then(|keys| keys.flag(key, import)).unwrap_or(false));
-    let (before, after) = (is_before.then_some(before), is_after.then_some(after));
+    let before = is_before.then_some(before);
+    let after = is_after.then_some(after);
     Some(Chaos { victim, is_gentle, before, during, after })
 }
 
@@ -163,7 +165,8 @@ fn wave(
     let read = ["delay_before", "timeout", "delay_after"];
     let timing = timing.and_then(|node| import.mapping(node, "the timing of an operation", &read, &[]));
     let mut seconds = |key| timing.and_then(|timing| timing.seconds(key, import));
-    let (delay, timeout) = (seconds("delay_before").unwrap_or(Span::ZERO), seconds("timeout"));
+    let delay = seconds("delay_before").unwrap_or(Span::ZERO);
+    let timeout = seconds("timeout");
     let delay_after = seconds("delay_after").unwrap_or(Span::ZERO);
     validation.wait = validation.wait.saturating_add(delay_after);
     let parameters = keys.get("parameters");

@@ -46,7 +46,8 @@ pub(super) fn read(
         import.expected(node, "a mapping (settings)");
         return Vec::new();
     }
-    let (mut reader, mut settings) = (ConfigReader::default(), Settings::default());
+    let mut reader = ConfigReader::default();
+    let mut settings = Settings::default();
     let mut names: Vec<&'static str> = Vec::new();
     for field in node.fields() {
         for value in values(&field.value, import) {

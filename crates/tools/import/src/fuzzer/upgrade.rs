@@ -78,7 +78,8 @@ fn restart(name: &str, version: Version, plan: &mut Plan) {
     let [stop, start, over] = ["stop", "start", "linked"].map(|what| format!("{name}-{what}"));
     let action = Action::Stop { who: node.clone(), grace: GRACE };
     plan.add(&stop, plan.next(Span::ZERO), action, false);
-    let (disk, address) = (DiskContents::Kept, Address::Same);
+    let disk = DiskContents::Kept;
+    let address = Address::Same;
     let upgrade = Action::Upgrade { who: node.clone(), disk, address, version };
     plan.add(&start, seen("exited", node.clone(), &stop, GRACE, Span::from_secs(1)), upgrade, false);
     let when = linked(node, &[start], FAILOVER_TIMEOUT, Span::ZERO);

@@ -94,7 +94,8 @@ impl Passwords {
     /// The passwords in these texts. Comment lines do not count: those of redis.conf talk about passwords.
     pub(crate) fn of<'t>(texts: impl Iterator<Item = &'t str>) -> Passwords {
         let lines = texts.flat_map(str::lines).filter(|line| !line.trim_start().starts_with('#'));
-        let (all, mut variables) = (lines.collect::<Vec<_>>().join("\n"), BTreeSet::new());
+        let all = lines.collect::<Vec<_>>().join("\n");
+        let mut variables = BTreeSet::new();
         let values: BTreeSet<String> =
             scan(&all, &mut variables).into_iter().map(|found| found.value).gather();
         let names =
@@ -170,7 +171,8 @@ pub(crate) fn occurrences(text: &str, password: &str) -> Vec<Occurrence> {
         let exact = |(start, _)| Occurrence { at: start..start + password.len(), quotes: String::new() };
         return text.match_indices(password).map(exact).collect();
     }
-    let (mut all, mut end) = (Vec::new(), 0);
+    let mut all = Vec::new();
+    let mut end = 0;
     let first = password.chars().next();
     for (start, _) in text.match_indices(|letter| Some(letter) == first || letter == '%') {
         if let Some(occurrence) = (start >= end).then(|| occurrence_at(text, start, password)).flatten() {
@@ -184,7 +186,8 @@ pub(crate) fn occurrences(text: &str, password: &str) -> Vec<Occurrence> {
 fn occurrence_at(text: &str, start: usize, password: &str) -> Option<Occurrence> {
     /// Three levels of quoting put at most this many signs between two letters.
     const MOST_SIGNS: usize = 16;
-    let (mut rest, mut quotes) = (&text[start..], String::new());
+    let mut rest = &text[start..];
+    let mut quotes = String::new();
     for letter in password.chars() {
         let encoded = |rest: &str| {
             rest.get(..3)

@@ -32,7 +32,8 @@ pub(crate) fn replace(
     let names = nodes.iter().flat_map(|node| node.aliases.iter().chain([&node.name])).cloned().gather();
     let mut texts = Texts::of(scenario, names);
     let mut free = (1..).map(|number| format!("password-{number}")).filter(|name| !whole.contains(name));
-    let (mut replaced, mut kept) = (BTreeMap::new(), BTreeSet::new());
+    let mut replaced = BTreeMap::new();
+    let mut kept = BTreeSet::new();
     let (hashes, passwords): (Vec<_>, Vec<_>) =
         texts.passwords().into_iter().partition(|it| texts.is_hash(it));
     let by_hash: BTreeMap<String, &String> =
@@ -263,7 +264,8 @@ impl Trial<'_, '_> {
         for occurrence in all.into_iter().filter(|it| is_whole_word(&self.text, it)).collect::<Vec<_>>() {
             self.effort.spend(0)?;
             let Some((_, uses)) = self.try_out(std::slice::from_ref(&occurrence)) else { continue };
-            let (old, new) = (&self.used.uses.passwords, &uses.passwords);
+            let old = &self.used.uses.passwords;
+            let new = &uses.passwords;
             let fits = |(old, new): (&String, &String)| {
                 old == new || old == self.password && new == self.placeholder
             };
@@ -308,7 +310,8 @@ fn is_whole_word(text: &str, Occurrence { at, .. }: &Occurrence) -> bool {
 }
 
 fn spliced(text: &str, occurrences: &[Occurrence], placeholder: &str) -> String {
-    let (mut result, mut end) = (String::new(), 0);
+    let mut result = String::new();
+    let mut end = 0;
     for Occurrence { at, quotes } in occurrences {
         result.extend([&text[end..at.start], placeholder, quotes]);
         end = at.end;

@@ -79,7 +79,8 @@ impl Scanner<'_, '_> {
     fn words(&mut self) {
         let text = self.text;
         let is_letter = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'_' || byte == b'-';
-        let (mut start, mut previous) = (0, "");
+        let mut start = 0;
+        let mut previous = "";
         while let Some(&byte) = text.as_bytes().get(start) {
             let length = text.as_bytes()[start..].iter().take_while(|byte| is_letter(**byte)).count();
             match byte {
@@ -101,7 +102,8 @@ impl Scanner<'_, '_> {
     }
 
     fn word(&mut self, at: Range<usize>, previous: &str) {
-        let (word, after) = (&self.text[at.clone()], &self.text[at.end..]);
+        let word = &self.text[at.clone()];
+        let after = &self.text[at.end..];
         let lower = word.to_ascii_lowercase();
         let is_assigned = after.trim_start_matches(['"', '\'']).starts_with(['=', ':']);
         match lower.as_str() {
@@ -225,8 +227,8 @@ impl Scanner<'_, '_> {
 
     fn record(&mut self, at: Range<usize>, quote: Option<char>, is_guess: bool) {
         let value = &self.text[at.clone()];
-        if let Some(reference) =
-            value.strip_prefix('$').filter(|_| quote != Some('\'') || value.starts_with("${"))
+        if let Some(reference) = value.strip_prefix('$')
+            && (quote != Some('\'') || value.starts_with("${"))
         {
             let name = reference.trim_start_matches(['$', '{']);
             let name = name.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_').next();

@@ -50,7 +50,8 @@ impl Uses {
             |index: usize, name: &str| words.get(index).is_some_and(|word| word.eq_ignore_ascii_case(name));
         let first_of =
             |names: &[&str]| (0..words.len()).find(|index| names.iter().any(|name| is(*index, name)));
-        let (rules, reads) = (first_of(&["setuser", "user", "--user"]), first_of(&["get"]));
+        let rules = first_of(&["setuser", "user", "--user"]);
+        let reads = first_of(&["get"]);
         let login = first_of(&["auth", "auth2"]).map(|at| match first_of(&["migrate"]) {
             Some(_) => at + 1 + usize::from(is(at, "auth2")),
             None => (at + 2).min(words.len() - 1).max(at + 1),

@@ -21,7 +21,9 @@ pub(super) fn as_docker_prints(text: &str) -> Option<String> {
     let prefixes = [("0x", 16), ("0o", 8), ("0b", 2), ("0", 8), ("", 10)];
     let (digits, radix) =
         prefixes.iter().find_map(|(prefix, radix)| Some((unsigned.strip_prefix(prefix)?, *radix)))?;
-    if let Some(whole) = u64::from_str_radix(digits, radix).ok().filter(|_| !digits.starts_with('+')) {
+    if let Some(whole) = u64::from_str_radix(digits, radix).ok()
+        && !digits.starts_with('+')
+    {
         return Some(format!("{}{whole}", if text.starts_with('-') { "-" } else { "" }));
     }
     let number = text.parse::<f64>().ok().filter(|number| number.is_finite())?;

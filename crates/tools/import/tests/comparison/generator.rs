@@ -110,7 +110,8 @@ impl Generator {
 
     /// Writes the main file, and the files that change it.
     fn arrange(&mut self, main: String, known: &[&str]) {
-        let (first, second) = (self.changes(known), self.changes(known));
+        let first = self.changes(known);
+        let second = self.changes(known);
         let name = self.pick(&["compose.yaml", "docker-compose.yml"]);
         let way = self.below(7);
         self.write(&name, if way == 0 { format!("{main}---\n{first}") } else { main });
@@ -365,7 +366,8 @@ impl Generator {
     fn env_file(&mut self) -> String {
         let mut text = String::new();
         for _ in 0..self.below(5) {
-            let (name, value) = (self.pick(&["A", "B", "C", "V", "X"]), self.template());
+            let name = self.pick(&["A", "B", "C", "V", "X"]);
+            let value = self.template();
             text += &match self.below(12) {
                 0 => format!("{name}='{value}'"),
                 1 => format!(

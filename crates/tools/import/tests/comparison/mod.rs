@@ -26,17 +26,20 @@ fn generated_projects_against_real_docker_compose() {
     let (first, end) = seeds.split_once("..").expect("seeds are a range");
     let seeds = first.parse::<u64>().expect("a number")..end.parse().expect("a number");
     let scratch = env::temp_dir().join(format!("rcsim-compose-{}", std::process::id()));
-    let (mut accepted, mut refused, mut differences) = (0, 0, Vec::new());
+    let mut accepted = 0;
+    let mut refused = 0;
+    let mut differences = Vec::new();
     for seed in seeds {
-        let (project, folder) = (generate(seed), scratch.join(format!("Seed.{seed}")));
+        let project = generate(seed);
+        let folder = scratch.join(format!("Seed.{seed}"));
         fs::create_dir_all(folder.join("sub")).expect("the folder can be made");
         for (path, text) in &project.files {
             fs::write(folder.join(path), text).expect("the file can be written");
         }
         let difference = match (of_docker(&project, &folder), of_rcsim(&project, &folder)) {
             (Ok(real), Ok(own)) if real != own => {
-                let (missing, extra): (Vec<_>, Vec<_>) =
-                    (real.difference(&own).collect(), own.difference(&real).collect());
+                let missing: Vec<_> = real.difference(&own).collect();
+                let extra: Vec<_> = own.difference(&real).collect();
                 format!("another model\n  Docker: {missing:?}\n  rcsim: {extra:?}")
             }
             (Ok(_), Err(why)) => format!("only rcsim refuses\n{why}"),
@@ -91,9 +94,12 @@ fn of_rcsim(project: &Generated, folder: &Path) -> Answer {
     let mut import = Import::new(&surroundings, &options);
     let root = loader::project(&ComposeProject::of_files(project.named.clone()), &mut import);
     let file = root.as_ref().and_then(|root| file::read(root, &mut import));
-    let Some((root, file)) = root.zip(file).filter(|_| !import.diagnostics.has_errors()) else {
+    let Some((root, file)) = root.zip(file) else {
         return Err(import.diagnostics.to_string());
     };
+    if import.diagnostics.has_errors() {
+        return Err(import.diagnostics.to_string());
+    }
     let mut model = json_of(&root);
     let services = file.services.iter().map(|service| {
         let mut whole = model["services"][&service.name].clone();

@@ -94,7 +94,9 @@ fn variables_have_the_values_that_docker_gives_them() {
 
 #[test]
 fn files_are_chosen_as_docker_chooses_them() {
-    let (main, changed, other) = (node("main"), node("override"), node("other"));
+    let main = node("main");
+    let changed = node("override");
+    let other = node("other");
     let files =
         [("compose.yaml", &*main), ("docker-compose.override.yml", &*changed), ("sub/other.yml", &*other)];
     let with =
@@ -160,7 +162,8 @@ fn the_last_of_several_volumes_with_one_target_applies() {
 #[test]
 fn a_later_file_does_not_add_a_volume_twice() {
     let [one, two] = ["one", "two"].map(|name| format!("cluster-enabled yes\nmasteruser {name}"));
-    let (short, other) = ("'./one.conf:/r.conf'", "'./two.conf:/r.conf'");
+    let short = "'./one.conf:/r.conf'";
+    let other = "'./two.conf:/r.conf'";
     let long = "{type: bind, source: ./one.conf, target: /r.conf}";
     let reordered = "{target: /r.conf, source: ./one.conf, type: bind}";
     for (earlier, later, expected) in [
@@ -200,7 +203,8 @@ fn winning_mount(base: &str, derived: &str, own: &str) -> String {
 
 #[test]
 fn an_extended_file_loses_its_replaced_volumes_before_it_is_merged() {
-    let (one, two) = ("'./one.conf:/r.conf'", "'./two.conf:/r.conf'");
+    let one = "'./one.conf:/r.conf'";
+    let two = "'./two.conf:/r.conf'";
     assert_eq!(winning_mount(&format!("{one}, {two}"), one, ""), "one");
     assert_eq!(winning_mount(&format!("{{source: x, target: /r.conf}}, {two}"), "", ""), "two");
 }

@@ -139,7 +139,8 @@ impl Answer {
 
     /// The differences of the copy, if it has some and all could be a learner's.
     fn edits_to(&self, exercise: &Scenario) -> Option<Changes> {
-        let (edits, rules) = (Changes::between(exercise, &self.copy).ok()?, exercise.exercise()?);
+        let edits = Changes::between(exercise, &self.copy).ok()?;
+        let rules = exercise.exercise()?;
         let are_edits = self.built_in.is_none() && edits != Changes::default();
         (are_edits && edits.clone().checked(exercise, rules).is_ok()).then_some(edits)
     }

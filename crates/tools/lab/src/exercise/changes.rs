@@ -33,7 +33,8 @@ impl Changes {
 
     /// The changes in a copy of an exercise, each in its one written form; or what else differs.
     pub(super) fn between(exercise: &Scenario, copy: &Scenario) -> Result<Changes, String> {
-        let (mut own, mut theirs) = (written(exercise), written(copy));
+        let mut own = written(exercise);
+        let mut theirs = written(copy);
         let [old, new] = [&mut own, &mut theirs].map(|it| it["cluster"]["settings"].take());
         let changed = keys(&old).chain(keys(&new)).filter(|name| old[name] != new[name]);
         let settings = changed.map(|name| (name.to_owned(), new[name].clone())).collect();
@@ -136,7 +137,8 @@ fn checked(mut entry: Value, exercise: &Scenario, rules: &Exercise) -> Result<Va
         match action {
             LearnerAction::Crash | LearnerAction::Failover => {}
             LearnerAction::Pause | LearnerAction::Partition if length_ns.is_some() => {
-                let (what, end) = (action.word(), exercise.until);
+                let what = action.word();
+                let end = exercise.until;
                 return Err(format!("the {what} must end by {end}; give it a shorter duration"));
             }
             _ => entry["for"] = format!("{left_ns}ns").into(),
@@ -174,7 +176,8 @@ fn action_of(entry: &Value, nodes: &[String]) -> Option<LearnerAction> {
         }
         "cli" => {
             let words = Vec::from_iter(value.as_str()?.split_whitespace());
-            let (mut node, mut command) = (None, &words[..]);
+            let mut node = None;
+            let mut command = &words[..];
             loop {
                 match command {
                     ["-h", host, rest @ ..] => (node, command) = (Some(*host), rest),

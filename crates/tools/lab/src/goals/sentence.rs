@@ -39,7 +39,8 @@ pub(super) fn of(goal: &Expectation) -> Option<String> {
         ));
     }
     let (event, count) = goal.events()?;
-    let (deed, node) = (deed(&event)?, event.node.as_ref().map(ToString::to_string));
+    let deed = deed(&event)?;
+    let node = event.node.as_ref().map(ToString::to_string);
     if count == Count::NONE {
         return Some(node.map_or_else(|| format!("no node {deed}"), |node| format!("{node} never {deed}")));
     }

@@ -55,7 +55,8 @@ fn a_run_has_beliefs_their_sources_and_why_the_winner_won() {
     );
     let election = &run["elections"][0];
     assert_eq!(election["master"], "n1");
-    let (winner, candidates) = (&election["winner"], election["candidates"].as_array().expect("candidates"));
+    let winner = &election["winner"];
+    let candidates = election["candidates"].as_array().expect("candidates");
     assert_eq!(candidates.len(), 2, "{election}");
     assert!(
         candidates

@@ -54,8 +54,10 @@ impl Position {
     /// The action had no effect: why, as a sentence.
     pub fn after(&self, entry: Entry, seed: u64) -> Result<Position, String> {
         let stop = self.lesson.stops[self.step].as_ref().expect("an action needs a moment");
-        let (at_ns, records) = (stop.state.at_ns, stop.since.end);
-        let (id, is_program) = (entry.id.clone(), entry.action.program().is_some());
+        let at_ns = stop.state.at_ns;
+        let records = stop.since.end;
+        let id = entry.id.clone();
+        let is_program = entry.action.program().is_some();
         let mut scenario = self.scenario.clone();
         scenario.timeline.push(entry);
         scenario.until = scenario.until.max(Span::from_nanos(at_ns).saturating_add(TIME_AFTER));
@@ -135,7 +137,8 @@ impl Position {
         let end = |position: &Position| {
             position.lesson.run.event_records().partition_point(|record| record.at_ns <= until_ns)
         };
-        let (mine, theirs) = (&self.lesson.stops[self.step + 1..], &other.lesson.stops[self.step + 2..]);
+        let mine = &self.lesson.stops[self.step + 1..];
+        let theirs = &other.lesson.stops[self.step + 2..];
         let is_same = |(mine, theirs): (&Stop, &Stop)| match (mine, theirs) {
             (Ok(mine), Ok(theirs)) => told(self, mine.since.end) == told(other, theirs.since.end),
             (mine, theirs) => mine.is_err() && theirs.is_err(),

@@ -149,7 +149,8 @@ fn why(words: &[&str], names: &Names) -> Option<QuestionTopic> {
         found.map(|place| Place(place as u32))
     };
     let places: Vec<Place> = words.iter().filter_map(place).collect();
-    let (first, second) = (places.first().copied(), places.get(1).copied());
+    let first = places.first().copied();
+    let second = places.get(1).copied();
     let has = |some: &[&str]| words.iter().any(|word| some.contains(word));
     let known =
         |word: &&str| place(word).is_some() || ["not", "did", "is", "and", "the", "that"].contains(word);

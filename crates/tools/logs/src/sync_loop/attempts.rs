@@ -77,7 +77,8 @@ pub(super) struct Attempts<'a>(Vec<Attempt<'a>>);
 impl<'a> Attempts<'a> {
     /// The attempts in the log of a replica.
     pub(super) fn of_replica(member: &'a NightMember) -> Attempts<'a> {
-        let (mut attempts, mut asked_ms) = (Attempts::default(), None);
+        let mut attempts = Attempts::default();
+        let mut asked_ms = None;
         for line in member.moments() {
             let at_ms = line.at_ms;
             match &line.said {
@@ -96,7 +97,9 @@ impl<'a> Attempts<'a> {
                 }
                 said if is_upheaval(said) || *said == LogStatement::Refused => attempts.excuse(at_ms),
                 LogStatement::Notice(notice) => {
-                    if let Some(cause) = notice.kind.cause.filter(|_| !is_of_master(&line.said)) {
+                    if let Some(cause) = notice.kind.cause
+                        && !is_of_master(&line.said)
+                    {
                         attempts.fail(Clue { cause, writer: member, line });
                     }
                 }

@@ -6,7 +6,8 @@ use super::{Answer, of_files};
 
 /// The time of day `ms` after 17:00, in the format of a log line.
 fn at(ms: i64) -> String {
-    let (seconds, ms) = (17 * 3600 + ms / 1000, ms % 1000);
+    let seconds = 17 * 3600 + ms / 1000;
+    let ms = ms % 1000;
     format!("04 May 2025 {}:{:02}:{:02}.{ms:03}", seconds / 3600, seconds / 60 % 60, seconds % 60)
 }
 
@@ -25,12 +26,14 @@ const CLEARED: &str = "Clear FAIL state for node <c>: replica is reachable again
 fn standstill(ahead_ms: i64, has_sync: bool) -> Answer {
     let mut witness = vec![(60_000, FAIL), (61_000, VOTE), (90_000, CLEARED)];
     let mut subject = vec![(12_000, "Cluster state changed: ok"), (89_990, "Cluster state changed: fail")];
-    let (first, second) = (log("1a", ahead_ms, &witness), log("4d", 0, &witness));
+    let first = log("1a", ahead_ms, &witness);
+    let second = log("4d", 0, &witness);
     if has_sync {
         subject.push((91_000, "Trying a partial resynchronization (request <a>:9)."));
         witness.push((91_001, "Replica 192.0.2.3:6379 asks for synchronization"));
     }
-    let (third, subject) = (log("5e", 0, &witness), log("3c", 0, &subject));
+    let third = log("5e", 0, &witness);
+    let subject = log("3c", 0, &subject);
     of_files(&[("a.log", &first), ("d.log", &second), ("e.log", &third), ("c.log", &subject)])
 }
 

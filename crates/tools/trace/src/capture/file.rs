@@ -224,7 +224,8 @@ mod tests {
                     PacketBuilder::ipv6(v6(packet.from.ip()).octets(), to.octets(), TIME_TO_LIVE)
                 }
             };
-            let (mut expected, mut actual) = (Vec::new(), Vec::new());
+            let mut expected = Vec::new();
+            let mut actual = Vec::new();
             ip.tcp(40000, 6379, 5, WINDOW)
                 .ack(9)
                 .fin()

@@ -109,7 +109,8 @@ impl TcpConnections {
     pub(super) fn take(&mut self, event: &WireEvent, sink: &mut Sink<'_>) -> io::Result<()> {
         self.acknowledge_until(event.at_ns, sink)?;
         let WireEvent { at_ns, connection, by_opener, action } = event;
-        let (at_ns, end) = (*at_ns, if *by_opener { TcpEnd::Opener } else { TcpEnd::Acceptor });
+        let at_ns = *at_ns;
+        let end = if *by_opener { TcpEnd::Opener } else { TcpEnd::Acceptor };
         let slot = connection.slot as usize;
         if self.states.len() <= slot {
             self.states.resize_with(slot + 1, TcpConnection::default);
@@ -177,7 +178,8 @@ impl Packets<'_, '_> {
 
     /// A packet of this end without flags, at the present position of its stream.
     fn packet(&self, end: TcpEnd) -> TcpPacket<'static> {
-        let (opener, acceptor) = (self.connection.opener, self.connection.acceptor);
+        let opener = self.connection.opener;
+        let acceptor = self.connection.acceptor;
         let (from, to) = if end == TcpEnd::Opener { (opener, acceptor) } else { (acceptor, opener) };
         TcpPacket {
             at_ns: self.at_ns,
@@ -264,7 +266,8 @@ impl Packets<'_, '_> {
 
     fn retransmit(&mut self, end: TcpEnd, all: bool) -> io::Result<()> {
         let stream = &mut self.state.streams[end as usize];
-        let (mut sequence, in_flight) = (stream.received, std::mem::take(&mut stream.in_flight));
+        let mut sequence = stream.received;
+        let in_flight = std::mem::take(&mut stream.in_flight);
         for sent in in_flight.iter().take(if all { usize::MAX } else { 1 }) {
             self.put_at(end, sequence, sent.as_deref())?;
             sequence = sequence.wrapping_add(length(sent));

@@ -36,12 +36,14 @@ fn packets(events: &[WireEvent]) -> Vec<String> {
     connections.acknowledge_until(u64::MAX, &mut sink).expect("a vector");
     drop(file);
     let mut reader = PcapReader::new(&bytes[..]).expect("a capture");
-    let (mut lines, mut sent) = (Vec::new(), BTreeMap::new());
+    let mut lines = Vec::new();
+    let mut sent = BTreeMap::new();
     while let Some(packet) = reader.next_packet() {
         let packet = packet.expect("a packet");
         let sliced = SlicedPacket::from_ip(packet.data()).expect("an IP packet");
         let Some(TransportSlice::Tcp(tcp)) = &sliced.transport else { panic!("it is no TCP: {sliced:?}") };
-        let (from, payload) = (tcp.source_port(), tcp.payload());
+        let from = tcp.source_port();
+        let payload = tcp.payload();
         let known = *sent.entry(from).or_insert(tcp.sequence_number());
         let is_new = tcp.syn() || tcp.sequence_number() == known;
         let length = payload.len() as u32 + u32::from(tcp.syn()) + u32::from(tcp.fin());

@@ -73,7 +73,8 @@ impl<W: Write> PerfettoTrace<W> {
             let track = self.writer.track(Some(group), number as usize, &ledger.id);
             for (from_ns, to_ns) in times {
                 let targets = summary.names.targets.at(number, ledger, from_ns);
-                let (name, about) = (fault_name(ledger, targets), about_fault(ledger));
+                let name = fault_name(ledger, targets);
+                let about = about_fault(ledger);
                 match to_ns.filter(|to_ns| *to_ns > from_ns) {
                     Some(to_ns) => self.writer.slice(track, from_ns, to_ns, &name, about),
                     None => self.writer.instant(track, from_ns, &name, about),
@@ -108,9 +109,13 @@ impl<W: Write> PerfettoTrace<W> {
 
     /// In a pipeline, a slice begins where the previous one ends; each would need its own track otherwise.
     fn write_requests(&mut self, summary: &Summary) {
-        let (requests, mut lanes, mut busy_ns) = (RunRequests::of(summary), BTreeMap::new(), BTreeMap::new());
+        let requests = RunRequests::of(summary);
+        let mut lanes = BTreeMap::new();
+        let mut busy_ns = BTreeMap::new();
         for request in requests.all() {
-            let (client, logged, end_ns) = (request.application.client, request.logged, request.end_ns());
+            let client = request.application.client;
+            let logged = request.logged;
+            let end_ns = request.end_ns();
             let own = self.client(client).own;
             let lanes = lanes.entry(client).or_insert_with(|| Lanes::new(own, 0, "requests"));
             let free_ns = busy_ns.insert((client, logged.connection), end_ns).unwrap_or(0);

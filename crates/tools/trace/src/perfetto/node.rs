@@ -237,7 +237,10 @@ fn role(process: Process, node: Option<&dyn NodeView>, names: &Names) -> String 
         Process::Down => Some("down"),
         Process::Off => Some("no power"),
     };
-    let Some(node) = node.filter(|_| word.is_none()) else { return word.unwrap_or("starts").to_owned() };
+    let Some(node) = node else { return word.unwrap_or("starts").to_owned() };
+    if word.is_some() {
+        return word.unwrap_or("starts").to_owned();
+    }
     if node.is_loading() {
         return "loads its data".to_owned();
     }

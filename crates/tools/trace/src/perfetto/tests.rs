@@ -18,7 +18,8 @@ fn check(bytes: &[u8]) -> Trace {
     let mut events: Vec<_> = trace.packet.iter().filter(|packet| packet.track_event.is_some()).collect();
     // Perfetto sorts by time, too, and keeps the order of the file for what is simultaneous.
     events.sort_by_key(|packet| packet.timestamp);
-    let (mut open, mut arrows) = (BTreeMap::<u64, u32>::new(), BTreeMap::<u64, u32>::new());
+    let mut open = BTreeMap::<u64, u32>::new();
+    let mut arrows = BTreeMap::<u64, u32>::new();
     for packet in events {
         assert!(packet.timestamp.is_some() && packet.trusted_packet_sequence_id.is_some());
         let event = packet.track_event.as_ref().expect("only events are here");

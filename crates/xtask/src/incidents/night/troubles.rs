@@ -106,7 +106,8 @@ impl Plan<'_> {
     }
 
     fn add_sync_loop(&mut self, kind: &'static str, ends: bool) {
-        let (master, replica) = (&self.nodes[0], &self.nodes[self.masters]);
+        let master = &self.nodes[0];
+        let replica = &self.nodes[self.masters];
         self.settings.extend([("enable-debug-command", "yes"), ("repl-backlog-size", "16384")]);
         self.send(master, &["SET", KEY, "x"]);
         let length_ms = ends.then_some(LOOP_MS);

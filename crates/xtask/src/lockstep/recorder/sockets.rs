@@ -73,7 +73,8 @@ impl Sockets {
         match *output {
             Output::Listen { port, is_open: true } => self.ports.push(port),
             Output::Connect(socket, to) => {
-                let (ends, purpose) = ((None, to.ip()), Purpose::Master(MasterLink::default()));
+                let ends = (None, to.ip());
+                let purpose = Purpose::Master(MasterLink::default());
                 self.connections.insert(socket, Connection { ends, unread: VecDeque::new(), purpose });
                 turn.connects.push((socket, to));
             }

@@ -9,7 +9,8 @@ use crate::lockstep::transcript::Event;
 impl Replay<'_> {
     /// The inputs of a turn, the model's events, and the server's log and table.
     pub(super) fn describe(&self, index: usize) -> String {
-        let (earlier, turn) = (&self.server.transcript.turns[..index], &self.server.transcript.turns[index]);
+        let earlier = &self.server.transcript.turns[..index];
+        let turn = &self.server.transcript.turns[index];
         let mut earlier_log: Vec<&str> =
             earlier.iter().rev().flat_map(|turn| turn.log.lines().rev()).take(8).collect();
         earlier_log.reverse();

@@ -167,7 +167,8 @@ fn only_an_unsaved_vote_after_another_packet_is_the_known_exception_lp_10() {
     let is_excused = |saved_vote| {
         let mut bench = voter();
         bench.log("Failover auth granted to <D> for epoch 4").save("nodes.conf", saved_vote, &[]);
-        let (pong, vote) = (bench.heartbeat(B, &[]), bench.message(B, 4, Body::AuthAck));
+        let pong = bench.heartbeat(B, &[]);
+        let vote = bench.message(B, 4, Body::AuthAck);
         bench.send(D, &pong).send(D, &vote).run().contains(&Event::VoteUnsaved { epoch: Epoch(4) })
     };
     assert_eq!([3, 4].map(is_excused), [true, false]);
@@ -175,7 +176,8 @@ fn only_an_unsaved_vote_after_another_packet_is_the_known_exception_lp_10() {
 
 #[test]
 fn denials_have_the_logged_reason() {
-    let (request, slot) = (Epoch(4), Slot::FIRST);
+    let request = Epoch(4);
+    let slot = Slot::FIRST;
     for (text, why) in [
         (": reqEpoch (4) < curEpoch(5)", VoteDenied::OldEpoch { request, current: Epoch(5) }),
         (" (x): already voted for epoch 4", VoteDenied::AlreadyVoted { epoch: request }),

@@ -38,7 +38,9 @@ fn the_end_of_a_handshake_is_not_guessed_if_packets_are_unreadable() {
 
 #[test]
 fn a_receiver_is_blind_only_after_it_has_read_a_whole_packet_of_another_format() {
-    let (signature, version, kind) = (0, 9, 13);
+    let signature = 0;
+    let version = 9;
+    let kind = 13;
     for (changed_byte, unread, is_blind) in
         [(version, 0, true), (version, 1, false), (signature, 0, false), (kind, 0, false)]
     {

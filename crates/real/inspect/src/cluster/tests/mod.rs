@@ -144,7 +144,9 @@ impl Bench {
             let master = if words[2] == "-" { "-".to_owned() } else { id(node_named(words[2])) };
             let ip =
                 if words[1].contains("noaddr") { String::new() } else { bus_address(node).ip().to_string() };
-            let (flags, epoch, slots) = (words[1], words[3], words[4..].join(" "));
+            let flags = words[1];
+            let epoch = words[3];
+            let slots = words[4..].join(" ");
             format!("{} {ip}:6379@16379 {myself}{flags} {master} 0 0 {epoch} connected {slots}\n", id(node))
         };
         self.lines.iter().map(line).collect()
@@ -204,13 +206,14 @@ impl Bench {
 
     /// The server opens a file and writes its table to it, and then makes these requests before it closes the file.
     fn save(&mut self, name: &str, last_vote: u64, requests: &[FileRequest]) -> Vec<Event> {
-        let (file, path) = (FileId(1), format!("/data/{name}"));
+        let file = FileId(1);
+        let path = format!("/data/{name}");
         let bytes =
             format!("{}vars currentEpoch 9 lastVoteEpoch {last_vote}\n", self.table_text()).into_bytes();
         let mut events =
             self.file(FileRequest::Open { path, mode: OpenMode::default() }, FileAnswer::Opened(file));
-        let (write, close) =
-            (FileRequest::Write { file, offset: Some(0), bytes }, FileRequest::Close { file });
+        let write = FileRequest::Write { file, offset: Some(0), bytes };
+        let close = FileRequest::Close { file };
         for request in [&[write], requests, &[close]].concat() {
             events.extend(self.file(request, FileAnswer::Done));
         }

@@ -21,7 +21,8 @@ fn the_first_table_gives_only_the_start() {
 #[test]
 fn a_loaded_file_gives_the_epochs() {
     let mut bench = Bench::new(B);
-    let (file, path) = (FileId(1), "/data/nodes.conf".to_owned());
+    let file = FileId(1);
+    let path = "/data/nodes.conf".to_owned();
     let text = bench.table_text() + "vars currentEpoch 8 lastVoteEpoch 7\n";
     bench.file(FileRequest::Open { path, mode: OpenMode::default() }, FileAnswer::Opened(file));
     bench.file(FileRequest::Read { file, offset: 0, length: 4096 }, FileAnswer::Bytes(text.into_bytes()));

@@ -139,7 +139,8 @@ fn only_the_effective_writes_of_a_recorded_connection_are_events() {
 #[test]
 fn changes_are_reported_while_their_replies_wait_for_the_disk() {
     let mut bench = master_with_keys(&[("maxmemory", "1000"), ("maxmemory-policy", "allkeys-lru")]);
-    let (slot, target) = (key_slot(b"a"), SocketId::Opened(1));
+    let slot = key_slot(b"a");
+    let target = SocketId::Opened(1);
     bench.data.record_writes_of(CLIENT);
     bench.is_polling = false;
     let read = bench.receive(CLIENT, &resp(&["DEL a"]));
@@ -169,7 +170,8 @@ fn config_set_counts_if_accepted_and_cluster_commands_count_when_read() {
 
 #[test]
 fn a_migrate_that_times_out_has_moved_the_keys_that_the_target_accepted() {
-    let (mut bench, target) = (Bench::master(&[]), SocketId::Opened(1));
+    let mut bench = Bench::master(&[]);
+    let target = SocketId::Opened(1);
     let read = bench.receive(CLIENT, &resp(&["MIGRATE host 6379  0 100 KEYS {a}1 {a}2 {a}3 {a}missing"]));
     let sent = ["SELECT 0", "RESTORE-ASKING {a}1 0 x", "RESTORE-ASKING {a}2 0 x", "RESTORE-ASKING {a}3 0 x"];
     bench.run(&[read, send(target, resp(&sent))]);
@@ -237,7 +239,8 @@ fn migrations(lines: &[String]) -> Vec<(SlotMark, Result<SlotMigrationStage, Slo
 #[test]
 fn atomic_slot_migrations_are_read_from_the_logs_of_both_families() {
     use SlotMigrationStage::{Granted, Started, Succeeded};
-    let (node, slots) = (REPLICATION_ID, "20-30 16383-16383");
+    let node = REPLICATION_ID;
+    let slots = "20-30 16383-16383";
     let job =
         format!("Slot migration {{name: j, operation: export, target_node_id: {node}, slots: {slots}}}");
     let news = [

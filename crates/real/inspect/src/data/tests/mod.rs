@@ -163,7 +163,8 @@ impl Bench {
 
     /// One run of the process, in which `change` happens to it and it has these outputs.
     fn run_with(&mut self, change: impl FnOnce(&mut FakeProcess), outputs: &[Output]) -> Vec<Event> {
-        let (claimed, wait) = (self.claimed.take(), Wait { until_ns: None, is_polling: self.is_polling });
+        let claimed = self.claimed.take();
+        let wait = Wait { until_ns: None, is_polling: self.is_polling };
         let mut events = self.call(|data, cx| data.before_run(claimed.as_ref(), cx));
         change(&mut self.process);
         events.extend(self.call(|data, cx| {

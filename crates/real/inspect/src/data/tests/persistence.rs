@@ -77,8 +77,8 @@ fn a_server_that_refuses_its_snapshot_reports_the_damage() {
 #[test]
 fn a_rewrite_counts_when_the_manifest_lists_its_base() {
     let mut bench = Bench::master(&[("appendonly", "yes")]);
-    let (base, manifest) =
-        ("/data/appendonlydir/appendonly.aof.2.base.rdb", "/data/appendonlydir/appendonly.aof.manifest");
+    let base = "/data/appendonlydir/appendonly.aof.2.base.rdb";
+    let manifest = "/data/appendonlydir/appendonly.aof.manifest";
     bench.write_file(base, 80);
     assert_eq!(bench.run(&[]), [], "the manifest could not be written");
     bench.write_file(manifest, 10);

@@ -40,7 +40,8 @@ fn a_partial_resync_is_complete_when_the_replica_has_read_the_reply() {
 
 #[test]
 fn a_new_link_may_begin_while_a_forked_child_keeps_the_old_one_open() {
-    let (mut bench, next) = (replica(), SocketId::Opened(2));
+    let mut bench = replica();
+    let next = SocketId::Opened(2);
     let read = bench.receive(LINK, b"+CONTINUE\r\n");
     bench.run(&[read]);
     let events = bench.run(&[send(next, resp(&["PING"])), Output::Close(LINK)]);
@@ -53,7 +54,8 @@ fn a_new_link_may_begin_while_a_forked_child_keeps_the_old_one_open() {
 
 #[test]
 fn a_new_link_may_begin_while_a_forked_child_keeps_that_of_an_aborted_full_sync_open() {
-    let (mut bench, next) = (replica(), SocketId::Opened(2));
+    let mut bench = replica();
+    let next = SocketId::Opened(2);
     let read = bench.receive(LINK, b"+DUALCHANNELSYNC\r\n");
     bench.run(&[read]);
     let events = bench.run(&[send(next, resp(&["PING"]))]);
@@ -76,7 +78,8 @@ fn a_promotion_repoints_the_link() {
 
 #[test]
 fn a_full_sync_over_a_second_connection_is_complete_when_info_says_so() {
-    let (mut bench, second) = (replica(), SocketId::Opened(2));
+    let mut bench = replica();
+    let second = SocketId::Opened(2);
     let read = bench.receive(LINK, b"+DUALCHANNELSYNC\r\n");
     bench.run(&[read, send(second, resp(&["SYNC"]))]);
     let reads = [
@@ -148,7 +151,9 @@ fn a_master_reports_its_resyncs_and_only_the_replicas_that_it_drops_itself() {
 
 #[test]
 fn master_and_replica_mark_the_same_few_offsets_with_the_same_digest() {
-    let (mut master, mut replica, chunk) = (Bench::master(&[]), replica(), vec![b'x'; 1000]);
+    let mut master = Bench::master(&[]);
+    let mut replica = replica();
+    let chunk = vec![b'x'; 1000];
     master.execute(&["PSYNC id 101"], |_| {}, "+CONTINUE\r\n");
     let read = replica.receive(LINK, b"+CONTINUE\r\n");
     replica.run(&[read]);
@@ -159,7 +164,8 @@ fn master_and_replica_mark_the_same_few_offsets_with_the_same_digest() {
             bench.set_info("repl_backlog_active", 1);
             bench.set_info("master_repl_offset", offset);
         }
-        let (events, read) = (master.run(&[send(CLIENT, chunk.clone())]), replica.receive(LINK, &chunk));
+        let events = master.run(&[send(CLIENT, chunk.clone())]);
+        let read = replica.receive(LINK, &chunk);
         assert_eq!(replica.run(&[read]), events);
         marks += events.len();
     }

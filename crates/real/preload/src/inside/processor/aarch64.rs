@@ -178,7 +178,8 @@ pub(super) unsafe fn prepare_thread(top: u64, parent: &Context) -> u64 {
         entry: u64,
         x30: u64,
     }
-    let (address, registers) = (top - size_of::<Frame>() as u64, &parent.registers);
+    let address = top - size_of::<Frame>() as u64;
+    let registers = &parent.registers;
     let frame = Frame {
         x19_to_x29: core::array::from_fn(|index| registers[19 + index]),
         return_address: begin_thread as *const () as u64,

@@ -25,7 +25,9 @@ pub(super) struct Branch {
 
 impl Branch {
     pub(super) fn new(trunks: &Arc<Trunks>, trunk: &Arc<Trunk>, launcher: &Programs) -> Self {
-        let (trunks, trunk, launcher) = (Arc::clone(trunks), Arc::clone(trunk), launcher.clone());
+        let trunks = Arc::clone(trunks);
+        let trunk = Arc::clone(trunk);
+        let launcher = launcher.clone();
         Self { trunks, trunk, launcher, position: 0.into(), printed: 0, process: OnceLock::new() }
     }
 

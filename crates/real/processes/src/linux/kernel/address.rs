@@ -66,7 +66,8 @@ impl Kernel {
     pub(super) fn resolve(&mut self, call: &Call<'_>) -> Outcome {
         const EAI_ADDRFAMILY: i64 = -9;
         let [name, service] = call.inputs.map(String::from_utf8_lossy);
-        let (flags, family) = (call.int(2), call.int(3));
+        let flags = call.int(2);
+        let family = call.int(3);
         let Ok(port) = (if service.is_empty() { Ok(0) } else { service.parse() }) else {
             return Ok(libc::EAI_SERVICE.into());
         };

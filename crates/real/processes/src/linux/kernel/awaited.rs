@@ -29,7 +29,8 @@ impl Kernel {
         let handle = |descriptor: i32| {
             *self.processes.get(thread.slot).descriptors.as_slice().get(descriptor as usize)?
         };
-        let (first, input) = (handle(call.int(0)), call.inputs[0]);
+        let first = handle(call.int(0));
+        let input = call.inputs[0];
         match (call.number, first.map(|handle| &self.open_files[handle].object)) {
             (
                 libc::SYS_read | libc::SYS_recvfrom | libc::SYS_write | libc::SYS_sendto | libc::SYS_connect,

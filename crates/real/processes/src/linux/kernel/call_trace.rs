@@ -18,7 +18,8 @@ impl Kernel {
 
     /// Executes a call. One that blocks gets a line then, and another with its result.
     pub(super) fn trace(&mut self, call: &Call<'_>, execute: fn(&mut Self, &Call<'_>) -> Outcome) -> Outcome {
-        let (process, thread) = (self.process().id, self.threads.current().id);
+        let process = self.process().id;
+        let thread = self.threads.current().id;
         let was_blocked = self.threads.current().blocker().is_some();
         let outcome = execute(self, call);
         let result = match &outcome {
@@ -29,7 +30,9 @@ impl Kernel {
             Err(Stop::Ended) => "ends".to_owned(),
             Err(Stop::Refused(_)) => "refused".to_owned(),
         };
-        let (host, seconds, ns) = (self.machine.host_name(), self.now() / SECOND_NS, self.now() % SECOND_NS);
+        let host = self.machine.host_name();
+        let seconds = self.now() / SECOND_NS;
+        let ns = self.now() % SECOND_NS;
         let line = format!("{host} {seconds}.{ns:09} {process}/{thread} {} = {result}", describe(call));
         self.call_trace.get_or_insert_default().push(line);
         outcome

@@ -104,7 +104,8 @@ impl Kernel {
     }
 
     fn wait_for_child(&mut self, wanted: Wanted, options: i32) -> Outcome<Option<SignalInfo>> {
-        let (own_id, own_group) = (self.process().id, self.process().group);
+        let own_id = self.process().id;
+        let own_group = self.process().group;
         let is_wanted = |id, parent_id, group| {
             parent_id == own_id
                 && match wanted {
@@ -116,7 +117,9 @@ impl Kernel {
         };
         let zombies = &mut self.processes.children.zombies;
         let found = zombies.iter().position(|it| is_wanted(it.id, it.parent_id, it.group));
-        if let Some(position) = found.filter(|_| options & libc::WEXITED != 0) {
+        if let Some(position) = found
+            && options & libc::WEXITED != 0
+        {
             let zombie =
                 if options & libc::WNOWAIT == 0 { zombies.remove(position) } else { zombies[position] };
             Ok(Some(zombie.signal()))

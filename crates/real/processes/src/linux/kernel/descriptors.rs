@@ -118,7 +118,8 @@ impl OpenFiles {
             Object::PipeWriter(_) | Object::Log | Object::ErrorLog => libc::O_WRONLY,
             Object::Socket(_) | Object::Unix(_) | Object::EventCounter(_) | Object::Poller(_) => libc::O_RDWR,
         };
-        let (is_nonblocking, appends) = (flags & libc::O_NONBLOCK != 0, flags & libc::O_APPEND != 0);
+        let is_nonblocking = flags & libc::O_NONBLOCK != 0;
+        let appends = flags & libc::O_APPEND != 0;
         let file = OpenFile {
             object,
             is_nonblocking,
@@ -362,7 +363,8 @@ impl Kernel {
     }
 
     pub(super) fn fcntl(&mut self, call: &Call<'_>) -> Outcome {
-        let (descriptor, argument) = (call.int(0), call.int(2));
+        let descriptor = call.int(0);
+        let argument = call.int(2);
         let handle = self.handle(descriptor)?;
         match call.int(1) {
             libc::F_GETFD => {
@@ -434,7 +436,8 @@ impl Kernel {
 
     /// `write`, and `send` with its flags. A blocking write returns when all bytes are taken.
     pub(super) fn write(&mut self, descriptor: i32, bytes: &[u8], flags: i32) -> Outcome {
-        let (handle, earlier) = (self.handle(descriptor)?, self.threads.current().written);
+        let handle = self.handle(descriptor)?;
+        let earlier = self.threads.current().written;
         let file = &self.open_files[handle];
         if matches!(file.object, Object::Unix(_)) {
             return self.write_unix(handle, bytes, flags);

@@ -53,7 +53,8 @@ impl Kernel {
     }
 
     fn descriptor_call(&mut self, call: &Call<'_>) -> Option<Outcome> {
-        let ([first, second, third, fourth, ..], [input, second_input]) = (call.arguments, call.inputs);
+        let [first, second, third, fourth, ..] = call.arguments;
+        let [input, second_input] = call.inputs;
         let descriptor = call.int(0);
         Some(match call.number {
             SYS_read => self.read(descriptor, second, third),
@@ -154,7 +155,8 @@ impl Kernel {
     }
 
     fn file_call(&mut self, call: &Call<'_>) -> Option<Outcome> {
-        let ([first, second, third, fourth, ..], [input, _]) = (call.arguments, call.inputs);
+        let [first, second, third, fourth, ..] = call.arguments;
+        let [input, _] = call.inputs;
         let descriptor = call.int(0);
         Some(match call.number {
             SYS_open => self.open(AT_FDCWD, input, call.int(1), third as u32),

@@ -120,7 +120,8 @@ impl Kernel {
         process.is_worker = process.image.path == image.path && !image.is_shell();
         (process.image, process.suspends_parent) = (image, false);
         process.signals.reset_handlers();
-        let (id, thread_name) = (process.id, name.rsplit('/').next().unwrap_or_default().into());
+        let id = process.id;
+        let thread_name = name.rsplit('/').next().unwrap_or_default().into();
         process.load = Some(Box::new(Load { executable: Arc::new(executable), command, name }));
         self.timers.remove_those_of(id);
         self.threads.make_current_the_only_one(id, thread_name);

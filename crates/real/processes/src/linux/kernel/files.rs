@@ -118,7 +118,9 @@ impl Kernel {
     /// Opens the same file with an offset of its own, even if it was renamed or deleted.
     pub(super) fn reopen(&mut self, handle: Handle, flags: i32) -> Outcome {
         let old = self.disk_file(handle)?;
-        let (id, inode, path) = (old.id, old.inode, old.path.clone());
+        let id = old.id;
+        let inode = old.inode;
+        let path = old.path.clone();
         if flags & libc::O_TRUNC != 0 {
             if self.ask_status(FileRequest::FileStatus { file: id })?.0 == libc::S_IFDIR {
                 return fail(libc::EISDIR);
@@ -134,7 +136,8 @@ impl Kernel {
     }
 
     pub(super) fn open(&mut self, directory: i32, path: &[u8], flags: i32, permissions: u32) -> Outcome {
-        let (needs_directory, path) = (path.ends_with(b"/"), self.path(directory, path)?);
+        let needs_directory = path.ends_with(b"/");
+        let path = self.path(directory, path)?;
         if !self.is_user_program() && (path.ends_with(".so") || path.contains(".so.")) {
             return Err(Stop::Refused(BinaryError::Unsupported(format!(
                 "the server tried to load a library at run time ({path}); modules are not simulated, so run it without \
@@ -261,7 +264,8 @@ impl Kernel {
     }
 
     pub(super) fn truncate_file(&mut self, descriptor: i32, length: u64) -> Outcome {
-        let (length, handle) = (check_position(length)?, self.handle(descriptor)?);
+        let length = check_position(length)?;
+        let handle = self.handle(descriptor)?;
         let DiskFile { id: file, inode, .. } = *self.disk_file(handle)?;
         if !self.open_files[handle].is_writable() {
             return fail(libc::EINVAL);
@@ -296,7 +300,8 @@ impl Kernel {
     }
 
     pub(super) fn rename(&mut self, directories: [i32; 2], [from, to]: [&[u8]; 2]) -> Outcome {
-        let (from, to) = (self.path_of_name(directories[0], from)?, self.path_of_name(directories[1], to)?);
+        let from = self.path_of_name(directories[0], from)?;
+        let to = self.path_of_name(directories[1], to)?;
         if to.strip_prefix(&from).is_some_and(|rest| rest.starts_with('/')) {
             return fail(libc::EINVAL);
         }
@@ -307,7 +312,8 @@ impl Kernel {
 
     /// `truncate`, which takes two requests: the host keeps the file open between them.
     pub(super) fn truncate_path(&mut self, path: &[u8], length: u64) -> Outcome {
-        let (path, length) = (self.path(libc::AT_FDCWD, path)?, check_position(length)?);
+        let path = self.path(libc::AT_FDCWD, path)?;
+        let length = check_position(length)?;
         if let FileAnswer::Opened(file) =
             self.ask_disk(FileRequest::Open { path, mode: OpenMode { writes: true, ..OpenMode::default() } })?
         {
@@ -338,7 +344,8 @@ impl Kernel {
 
     /// `stat`; with a null address, `access`.
     pub(super) fn stat(&mut self, directory: i32, path: &[u8], address: u64) -> Outcome {
-        let (needs_directory, path) = (path.ends_with(b"/"), self.path(directory, path)?);
+        let needs_directory = path.ends_with(b"/");
+        let path = self.path(directory, path)?;
         let (status, attributes) = if self.is_pseudo_file(&path) {
             ((file_type(&self.open_pseudo_file(&path)?), 0), NOT_ON_DISK)
         } else {
@@ -473,7 +480,8 @@ pub(super) fn store_status(
 /// A `linux_dirent64` of unknown file type.
 fn directory_entry(name: &str) -> Vec<u8> {
     const NAME_OFFSET: usize = 19;
-    let (inode, length) = (1_u64, (NAME_OFFSET + name.len() + 1).next_multiple_of(8));
+    let inode = 1_u64;
+    let length = (NAME_OFFSET + name.len() + 1).next_multiple_of(8);
     let mut entry = [
         &inode.to_ne_bytes()[..],
         &[0; 8],

@@ -45,7 +45,8 @@ impl Inodes {
         if let Some(inode) = self.by_path.get(path) {
             return *inode;
         }
-        let (inode, permissions) = (Inode(self.all.len()), permissions.map(|mode| mode & PERMISSIONS));
+        let inode = Inode(self.all.len());
+        let permissions = permissions.map(|mode| mode & PERMISSIONS);
         self.all.push(Attributes {
             device,
             number: inode.0 as u64 + 1,
@@ -130,7 +131,8 @@ impl Kernel {
 
     /// A lock belongs to the open file, so duplicated and inherited descriptors share it.
     pub(super) fn flock(&mut self, call: &Call<'_>) -> Outcome {
-        let (handle, operation) = (self.handle(call.int(0))?, call.int(1) & !libc::LOCK_NB);
+        let handle = self.handle(call.int(0))?;
+        let operation = call.int(1) & !libc::LOCK_NB;
         if ![libc::LOCK_SH, libc::LOCK_EX, libc::LOCK_UN].contains(&operation) {
             return fail(libc::EINVAL);
         }

@@ -45,7 +45,8 @@ impl Machine {
         match call.number {
             libc::SYS_uname => stores.put(first, &self.system_names()),
             libc::SYS_sysinfo => {
-                let (processes, memory_unit) = (1, 1);
+                let processes = 1;
+                let memory_unit = 1;
                 stores
                     .put_words(first, [0, 0, 0, 0, MEMORY, MEMORY, 0, 0, 0, 0, processes, 0, 0, memory_unit]);
             }

@@ -99,7 +99,8 @@ impl Kernel {
                 (shortcut.local, shortcut.peer) = (endpoint(local), endpoint(peer));
                 shortcut.flags |= Shortcut::HAS_PEER;
             }
-            let (start, (front, _)) = (letter.read_ahead.len(), connection.unread().as_slices());
+            let start = letter.read_ahead.len();
+            let (front, _) = connection.unread().as_slices();
             let bytes = &front[..front.len().min(READ_AHEAD).min(TOTAL_READ_AHEAD - start)];
             (shortcut.read_start, shortcut.read_length) = (start as u32, bytes.len() as u32);
             letter.read_ahead.extend_from_slice(bytes);

@@ -25,12 +25,15 @@ impl Kernel {
             }
             _ => {}
         }
-        let position = path_argument(call.number)
-            .filter(|_| path.starts_with(b"/proc/") || path.starts_with(b"/dev/"))?;
+        let position = path_argument(call.number)?;
+        if !path.starts_with(b"/proc/") && !path.starts_with(b"/dev/") {
+            return None;
+        }
         let path = String::from_utf8_lossy(path)
             .replace(&format!("/proc/{}/", self.process().id), "/proc/self/")
             .replace("/proc/self/fd", "/dev/fd");
-        let (next, opens) = (call.arguments[position + 1], matches!(call.number, SYS_open | SYS_openat));
+        let next = call.arguments[position + 1];
+        let opens = matches!(call.number, SYS_open | SYS_openat);
         if opens && let Some(file) = self.own_pseudo_file(&path) {
             return Some(self.open_object(Object::Pseudo(file), next as i32));
         }
@@ -72,7 +75,8 @@ impl Kernel {
     }
 
     fn own_pseudo_file(&self, path: &str) -> Option<PseudoFile> {
-        let (image, handles) = (&self.process().image, self.process().descriptors.as_slice());
+        let image = &self.process().image;
+        let handles = self.process().descriptors.as_slice();
         let bytes = match path.trim_end_matches('/') {
             "/dev/fd" => {
                 let open = (0..handles.len()).filter(|&descriptor| handles[descriptor].is_some());
@@ -92,8 +96,8 @@ impl Kernel {
 
     /// Makes the links on the disk, which all processes share, those of the current one.
     fn link_own_folder(&mut self) {
-        let (folder, executable) =
-            (format!("/proc/{}", self.process().id), self.process().image.path.clone());
+        let folder = format!("/proc/{}", self.process().id);
+        let executable = self.process().image.path.clone();
         for (path, target) in [(folder.as_str(), "self".to_owned()), ("/proc/self/exe", executable)] {
             if !matches!(self.disk().get(path), Ok(File::Link(known)) if *known == target) {
                 // The program may have removed the folder.

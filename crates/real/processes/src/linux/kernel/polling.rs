@@ -148,7 +148,8 @@ impl Kernel {
     }
 
     pub(super) fn epoll_ctl(&mut self, call: &Call<'_>) -> Outcome {
-        let (descriptor, event) = (call.int(2), call.inputs[0]);
+        let descriptor = call.int(2);
+        let event = call.inputs[0];
         let handle = self.handle(descriptor)?;
         let watch = Watch {
             descriptor,
@@ -188,7 +189,8 @@ impl Kernel {
         if call.int(2) <= 0 {
             return fail(libc::EINVAL);
         }
-        let (now, timeout_ms) = (self.now(), call.int(3));
+        let now = self.now();
+        let timeout_ms = call.int(3);
         let is_main = self.threads.current().task() == Task::MainThread;
         let timeout_ns = match timeout_ms {
             0 if self.is_user_program() => Some(self.threads.current().pace.busy_poll_ns()),
@@ -249,10 +251,11 @@ impl Kernel {
     }
 
     pub(super) fn poll(&mut self, address: u64, entries: &[u8], timeout_ns: Option<u64>) -> Outcome {
-        let (mut entries, mut count) = (entries.to_vec(), 0);
+        let mut entries = entries.to_vec();
+        let mut count = 0;
         for entry in entries.chunks_exact_mut(size_of::<libc::pollfd>()) {
-            let (descriptor, wanted) =
-                (i32::from_ne_bytes(field(entry, 0)), i16::from_ne_bytes(field(entry, 4)));
+            let descriptor = i32::from_ne_bytes(field(entry, 0));
+            let wanted = i16::from_ne_bytes(field(entry, 4));
             let events = match self.handle(descriptor) {
                 Ok(handle) => self.ready_events(handle, wanted.into()) as i16,
                 Err(_) if descriptor < 0 => 0,
@@ -271,7 +274,8 @@ impl Kernel {
     /// The input has the set for reading, and then that for writing. No file ever has an exception.
     pub(super) fn select(&mut self, call: &Call<'_>, timeout_ns: Option<u64>) -> Outcome {
         let (reading, writing) = call.inputs[0].split_at(call.inputs[0].len() / 2);
-        let (mut results, mut count) = ([(); 3].map(|()| vec![0; writing.len()]), 0);
+        let mut results = [(); 3].map(|()| vec![0; writing.len()]);
+        let mut count = 0;
         let wanted = [(reading, EPOLLIN | EPOLLERR | EPOLLHUP), (writing, EPOLLOUT | EPOLLERR)];
         for ((set, events), result) in wanted.into_iter().zip(&mut results) {
             for descriptor in members(set) {

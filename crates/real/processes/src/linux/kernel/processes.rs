@@ -66,7 +66,8 @@ pub(super) struct ProcessTable {
 
 impl ProcessTable {
     pub(super) fn new(server_id: i32, descriptors: Descriptors) -> Self {
-        let (directory, signals) = (DATA_DIRECTORY.to_owned(), ProcessSignals::default());
+        let directory = DATA_DIRECTORY.to_owned();
+        let signals = ProcessSignals::default();
         let limits = std::array::from_fn(|resource| [resource_limit(resource as u32); 2]);
         let server = Process {
             id: server_id,
@@ -170,7 +171,8 @@ impl Kernel {
     }
 
     pub(super) fn clone_task(&mut self, call: &Call<'_>) -> Outcome {
-        let (flags, [_, _, parent_copy, exit_futex, ..]) = (call.int(0), call.arguments);
+        let flags = call.int(0);
+        let [_, _, parent_copy, exit_futex, ..] = call.arguments;
         let (place, id) = if flags & libc::CLONE_THREAD != 0 {
             let index = self.threads.free_index().ok_or(Stop::Errno(libc::EAGAIN))?;
             let thread = self.threads.create(self.threads.current().slot, index);
@@ -212,7 +214,9 @@ impl Kernel {
 
     pub(super) fn exit_thread(&mut self, status: i32) -> Outcome {
         let thread = self.threads.current();
-        let (id, slot, exit_futex) = (thread.id, thread.slot, thread.exit_futex);
+        let id = thread.id;
+        let slot = thread.slot;
+        let exit_futex = thread.exit_futex;
         if self.threads.iter().all(|other| other.id == id || other.slot != slot) {
             return self.exit_process(status);
         }

@@ -78,8 +78,9 @@ impl Kernel {
     }
 
     fn timer_call(&mut self, call: &Call<'_>) -> Option<Outcome> {
-        let (input, id, file) =
-            (call.inputs[0], TimerName::Id(call.at(0)), TimerName::Descriptor(call.at(0)));
+        let input = call.inputs[0];
+        let id = TimerName::Id(call.at(0));
+        let file = TimerName::Descriptor(call.at(0));
         Some(match call.number {
             SYS_timer_create => self.timer_create(call.at(0), Notification::decode(input), call.at(2)),
             SYS_timerfd_create => self.timerfd_create(call.at(0), call.at(1)),

@@ -189,7 +189,8 @@ impl Threads {
     /// Adds a thread that inherits the name and the signal mask of the current one.
     pub(super) fn create(&mut self, slot: usize, index: usize) -> &mut Thread {
         self.last_id += 1;
-        let (name, signals) = (self.current().name.clone(), self.current().signals.inherit());
+        let name = self.current().name.clone();
+        let signals = self.current().signals.inherit();
         self.all.push(Thread::new(self.last_id, slot, index, name, signals, State::New));
         self.all.last_mut().expect("a thread was just added")
     }
@@ -237,14 +238,17 @@ impl Threads {
 
     fn note_that_none_can_run(&mut self) {
         let waits = |thread: &Thread| thread.blocker().is_some_and(|(blocker, _)| blocker != Blocker::Work);
-        if let Some(pacing) = self.pacing.as_mut().filter(|_| self.all.iter().all(waits)) {
+        if let Some(pacing) = self.pacing.as_mut()
+            && self.all.iter().all(waits)
+        {
             pacing.note_that_all_wait();
         }
     }
 
     /// After `execve` the caller is the main thread of its process.
     pub(super) fn make_current_the_only_one(&mut self, process_id: i32, name: Vec<u8>) {
-        let (id, slot) = (self.current().id, self.current().slot);
+        let id = self.current().id;
+        let slot = self.current().slot;
         self.remove(|thread| thread.slot == slot && thread.id != id);
         let thread = self.current_mut();
         (thread.id, thread.index, thread.name, thread.exit_futex) = (process_id, 0, name, 0);
@@ -343,7 +347,9 @@ impl Kernel {
         } else if delay_ns.is_none() || is_futex_wait {
             self.attempt(call)?;
         }
-        if let Some(ns) = delay_ns.filter(|_| self.threads.current().blocker().is_none()) {
+        if let Some(ns) = delay_ns
+            && self.threads.current().blocker().is_none()
+        {
             self.threads.current_mut().state = State::Delayed(self.now() + ns);
         }
         if let Some(thread) = self.threads.all.get_mut(self.threads.current)
@@ -427,7 +433,8 @@ impl Kernel {
     }
 
     fn try_to_wake(&mut self) -> Result<(), BinaryError> {
-        let (thread, now) = (self.threads.current(), self.now());
+        let thread = self.threads.current();
+        let now = self.now();
         let is_due = |until: Option<u64>| until.is_some_and(|until| until <= now);
         let is_signalled = thread.signals.has_deliverable();
         let must_retry = match thread.state {
@@ -458,7 +465,8 @@ impl Kernel {
             self.attempt(&Calls::new(&bytes).next().expect("a blocked thread has a call"))?;
             if let Some(thread) = self.threads.all.get_mut(self.threads.current) {
                 thread.call = bytes;
-                if let Some((blocker, until)) = thread.blocker().filter(|_| thread.signals.has_deliverable())
+                if let Some((blocker, until)) = thread.blocker()
+                    && thread.signals.has_deliverable()
                     && !matches!(blocker, Blocker::Work | Blocker::Host(_))
                     && self.is_user_program()
                 {

@@ -141,7 +141,8 @@ impl ThreadSignals {
 
 impl Kernel {
     pub(super) fn sigaction(&mut self, call: &Call<'_>) -> Outcome {
-        let (signal, input) = (call.int(0), call.inputs[0]);
+        let signal = call.int(0);
+        let input = call.inputs[0];
         if !(1..=SIGNALS as i32).contains(&signal)
             || [SIGKILL, SIGSTOP].contains(&signal) && !input.is_empty()
         {
@@ -159,7 +160,8 @@ impl Kernel {
 
     pub(super) fn sigprocmask(&mut self, call: &Call<'_>) -> Outcome {
         let signals = &mut self.threads.current_mut().signals;
-        let (old, set) = (signals.mask, word(call.inputs[0], 0));
+        let old = signals.mask;
+        let set = word(call.inputs[0], 0);
         signals.set_mask(match call.int(0) {
             _ if call.inputs[0].is_empty() => old,
             libc::SIG_BLOCK => old | set,
@@ -184,7 +186,8 @@ impl Kernel {
     /// 0 stands for the group of the current process.
     pub(super) fn kill_group(&mut self, group: i32, signal: i32) -> Outcome {
         check_signal(signal)?;
-        let (sender, group) = (self.process().id, if group == 0 { self.process().group } else { group });
+        let sender = self.process().id;
+        let group = if group == 0 { self.process().group } else { group };
         let slots =
             Vec::from_iter(self.processes.iter().filter(|(_, it)| it.group == group).map(|(slot, _)| slot));
         if slots.is_empty() {
@@ -233,7 +236,8 @@ impl Kernel {
 
     /// Sends a signal to the oldest thread of a process that does not block it.
     pub(super) fn send_to_process(&mut self, slot: usize, signal: SignalInfo) {
-        let (threads, number) = (self.threads.iter().filter(|thread| thread.slot == slot), signal.number);
+        let threads = self.threads.iter().filter(|thread| thread.slot == slot);
+        let number = signal.number;
         if let Some(thread) = threads.min_by_key(|it| number != 0 && it.signals.mask & bit(number) != 0) {
             self.signal_thread(thread.id, signal);
         }
@@ -271,8 +275,12 @@ impl Kernel {
 
     pub(super) fn signal_thread(&mut self, id: i32, signal: SignalInfo) {
         let can_be_awaited = self.is_user_program();
-        let Some(thread) = self.threads.find_mut(id).filter(|_| signal.number != 0) else { return };
-        let (slot, signals) = (thread.slot, &mut thread.signals);
+        let Some(thread) = self.threads.find_mut(id) else { return };
+        if signal.number == 0 {
+            return;
+        }
+        let slot = thread.slot;
+        let signals = &mut thread.signals;
         let action = self.processes.get(slot).signals.actions[signal.number as usize];
         let is_kept = can_be_awaited && signals.mask & bit(signal.number) != 0;
         if action.ignores(signal.number) && !is_kept
@@ -303,7 +311,8 @@ impl Kernel {
             return Ok(Delivery::default());
         };
         let SignalInfo { number, code, sender, value } = thread.signals.pending.remove(position);
-        let (slot, mask) = (thread.slot, thread.signals.mask);
+        let slot = thread.slot;
+        let mask = thread.signals.mask;
         let process = &mut self.processes.get_mut(slot).signals;
         let action = process.actions[number as usize];
         if action.ignores(number) {
@@ -332,7 +341,8 @@ impl Kernel {
             return fail(libc::EINVAL);
         }
         self.store_alarm(call.arguments[2]);
-        let (now, interval_ns) = (self.now(), timeval_ns(interval).unwrap_or(0));
+        let now = self.now();
+        let interval_ns = timeval_ns(interval).unwrap_or(0);
         let delay_ns = timeval_ns(delay).filter(|&ns| ns > 0);
         self.process_mut().signals.alarm =
             delay_ns.map(|ns| Alarm { due_ns: now.saturating_add(ns), interval_ns });

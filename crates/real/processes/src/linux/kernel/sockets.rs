@@ -120,7 +120,10 @@ impl Network {
 
     /// The number of bytes after which the kernel runs out of memory, if it does so in a write of this length.
     pub(super) fn pick_short_write(&mut self, length: usize) -> Option<u64> {
-        let random = self.short_writes.as_mut().filter(|_| length > SEGMENT)?;
+        let random = self.short_writes.as_mut()?;
+        if length <= SEGMENT {
+            return None;
+        }
         let is_short = random.next_u32().is_multiple_of(SHORT_WRITE_ONE_IN);
         is_short.then(|| SEGMENT as u64 + random.next_u64() % (length - SEGMENT) as u64)
     }
@@ -295,7 +298,9 @@ impl Socket {
         if matches!(connection.phase, Phase::Broken | Phase::ShutDown) || connection.has_sent_end {
             return fail(connection.error.take().unwrap_or(libc::EPIPE));
         }
-        if let Some(memory) = memory.filter(|_| connection.phase == Phase::Established) {
+        if let Some(memory) = memory
+            && connection.phase == Phase::Established
+        {
             connection.send_room = connection.send_room.min(memory);
         }
         let length = connection.writable_bytes().min(bytes.len() as u64);
@@ -372,7 +377,8 @@ impl Kernel {
     }
 
     pub(super) fn create_socket(&mut self, call: &Call<'_>) -> Outcome {
-        let (family, flags) = (call.int(0), call.int(1));
+        let family = call.int(0);
+        let flags = call.int(1);
         match (family, flags & 0xf, call.int(2)) {
             (libc::AF_INET | libc::AF_INET6, libc::SOCK_STREAM, 0 | libc::IPPROTO_TCP)
             | (libc::AF_UNIX, ..) => {
@@ -389,8 +395,10 @@ impl Kernel {
     }
 
     pub(super) fn connect(&mut self, call: &Call<'_>) -> Outcome {
-        let (handle, id) = (self.handle(call.int(0))?, SocketId::Opened(self.network.opened));
-        let (own_ip, default_send_buffer) = (self.network.own_ip, self.network.tuning.send_buffer);
+        let handle = self.handle(call.int(0))?;
+        let id = SocketId::Opened(self.network.opened);
+        let own_ip = self.network.own_ip;
+        let default_send_buffer = self.network.tuning.send_buffer;
         let socket = self.socket_mut(handle)?;
         let progress = match &mut socket.role {
             Role::Unused if socket.family == libc::AF_UNIX => return fail(libc::ENOENT),
@@ -414,7 +422,8 @@ impl Kernel {
                     return Ok(0);
                 }
                 // After a failure the socket can try again.
-                let (id, errno) = (connection.id, connection.error.unwrap_or(libc::ECONNABORTED));
+                let id = connection.id;
+                let errno = connection.error.unwrap_or(libc::ECONNABORTED);
                 socket.role = Role::Unused;
                 self.close_connection(id, false);
                 return fail(errno);

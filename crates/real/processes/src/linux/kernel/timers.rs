@@ -144,7 +144,8 @@ impl Kernel {
     ) -> Outcome {
         let Setting { interval_ns, value_ns } = new.ok_or(Stop::Errno(libc::EINVAL))?;
         self.get_timer(name, old)?;
-        let (now, position) = (self.now(), self.find_timer(name)?);
+        let now = self.now();
+        let position = self.find_timer(name)?;
         let timer = &mut self.timers.all[position];
         (timer.is_absolute, timer.interval_ns) = (flags & libc::TIMER_ABSTIME != 0, interval_ns);
         timer.due_ns = (value_ns > 0).then_some(match (timer.is_absolute, timer.has_wall_clock) {
@@ -185,7 +186,8 @@ impl Kernel {
     }
 
     pub(super) fn fire_timers(&mut self) {
-        let (now, files) = (self.now(), &mut self.open_files);
+        let now = self.now();
+        let files = &mut self.open_files;
         self.timers.all.retain(|it| matches!(it.target, Target::Process(..)) || it.counter(files).is_some());
         while let Some((due_ns, timer)) =
             self.timers.all.iter_mut().find_map(|it| Some((it.due_ns.filter(|&ns| ns <= now)?, it)))

@@ -103,7 +103,9 @@ impl UnixSocket {
 impl Kernel {
     /// `None` for a call that concerns no Unix socket, or that works on any descriptor.
     pub(super) fn unix_call(&mut self, call: &Call<'_>) -> Option<Outcome> {
-        let (second, third, input) = (call.int(1), call.int(2), call.inputs[0]);
+        let second = call.int(1);
+        let third = call.int(2);
+        let input = call.inputs[0];
         let handle =
             self.handle(call.int(0)).ok().filter(|&it| matches!(self.open_files[it].object, Object::Unix(_)));
         Some(match call.number {
@@ -218,7 +220,9 @@ impl Kernel {
         let socket = self.unix_mut(handle);
         socket.can_receive &= how == SHUT_WR;
         socket.can_send &= how == SHUT_RD;
-        if let Some(peer) = socket.open_peer().filter(|_| socket.kind != Kind::Datagram) {
+        if let Some(peer) = socket.open_peer()
+            && socket.kind != Kind::Datagram
+        {
             self.unix_mut(peer).can_receive &= how == SHUT_RD;
             self.unix_mut(peer).can_send &= how == SHUT_WR;
             self.open_files.note_event(peer);

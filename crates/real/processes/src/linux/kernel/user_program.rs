@@ -148,7 +148,9 @@ impl Kernel {
             }
             SYS_sched_getparam => self.stores.put_int(call.arguments[1], 0),
             SYS_statfs | SYS_fstatfs => {
-                let (kind, block, longest_name) = (TMPFS_MAGIC as u64, 4096, 255);
+                let kind = TMPFS_MAGIC as u64;
+                let block = 4096;
+                let longest_name = 255;
                 let free = MEMORY / block;
                 self.stores.put_words(
                     call.arguments[1],

@@ -62,7 +62,8 @@ impl Kernel {
 
     /// Waiting is never executed again: the scheduler ends it.
     pub(super) fn futex(&mut self, call: &Call<'_>) -> Outcome {
-        let (slot, address) = (self.threads.current().slot, call.arguments[0]);
+        let slot = self.threads.current().slot;
+        let address = call.arguments[0];
         let start = match call.int(1) & !libc::FUTEX_PRIVATE_FLAG {
             libc::FUTEX_WAKE | libc::FUTEX_WAKE_BITSET => {
                 return Ok(self.threads.wake_futex(slot, address, call.int(2) as usize) as i64);

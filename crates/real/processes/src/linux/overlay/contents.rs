@@ -123,8 +123,8 @@ impl Overlay {
                 copy.free_if_unused(file);
             }
             let node = copy.node(file);
-            if let Some(window) =
-                node.window.take().filter(|_| node.is_changed || matches!(node.file, File::Written(_)))
+            if let Some(window) = node.window.take()
+                && (node.is_changed || matches!(node.file, File::Written(_)))
             {
                 node.file = File::Written(Arc::new(self.windows.read(window, 0, window.length)?));
             }
@@ -202,7 +202,8 @@ impl Overlay {
 
     fn bytes_mut(&mut self, file: FileId) -> Answer<&mut Vec<u8>> {
         if !matches!(self.file(file), File::Written(bytes) if Arc::strong_count(bytes) == 1) {
-            let (old, mut own) = (self.bytes(file)?, Vec::new());
+            let old = self.bytes(file)?;
+            let mut own = Vec::new();
             own.try_reserve_exact(old.len()).or(Err(FileError::NoSpace))?;
             own.extend_from_slice(old);
             self.used_bytes = self.used_bytes_with(file, own.len() as u64)?;

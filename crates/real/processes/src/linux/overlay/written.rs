@@ -38,7 +38,8 @@ impl Overlay {
 
     fn changed_nodes(&self, directory: &str) -> Vec<(String, &Node)> {
         let prefix = format!("{}/", directory.trim_end_matches('/'));
-        let (mut found, mut pending) = (Vec::new(), vec![(String::new(), ROOT)]);
+        let mut found = Vec::new();
+        let mut pending = vec![(String::new(), ROOT)];
         while let Some((path, FileId(index))) = pending.pop() {
             let node = &self.nodes[index as usize];
             if let File::Directory(folder) = &node.file {

@@ -28,7 +28,8 @@ impl Processes {
     /// `None` for a server, for a program with shared memory that is no file, and if Linux refuses.
     pub(in crate::linux) fn fork(&mut self) -> Option<Processes> {
         let (memory, channel) = create_channel(&self.executable, false).ok()?;
-        let (channel, errors) = (Arc::new(channel), shared_memory::create_file(c"rcsim-errors").ok()?);
+        let channel = Arc::new(channel);
+        let errors = shared_memory::create_file(c"rcsim-errors").ok()?;
         copy_windows(self.channel.as_ref()?, &channel)?;
         let mut copy = Processes {
             family: Family::new(Linux, self.fork_slot(0, &channel, None)?),
@@ -82,13 +83,16 @@ impl Processes {
 
 /// The mappings of the channel's file, as [`BRANCH`] takes them. `None` if the process shares other memory.
 fn shared_mappings(id: ProcessId, channel: &File) -> Option<Vec<u8>> {
-    let (maps, inode) = (fs::read(format!("/proc/{}/maps", id.get())).ok()?, channel.metadata().ok()?.ino());
-    let (hex, mut all) = (|text: &str| u64::from_str_radix(text, 16).ok(), Vec::new());
+    let maps = fs::read(format!("/proc/{}/maps", id.get())).ok()?;
+    let inode = channel.metadata().ok()?.ino();
+    let hex = |text: &str| u64::from_str_radix(text, 16).ok();
+    let mut all = Vec::new();
     let maps = String::from_utf8_lossy(&maps);
     for line in maps.lines() {
         let mut fields = line.split(' ');
         let (range, Some(rights)) = (fields.next()?, fields.next()?.strip_suffix('s')) else { continue };
-        let ((start, end), offset) = (range.split_once('-')?, fields.next()?);
+        let (start, end) = range.split_once('-')?;
+        let offset = fields.next()?;
         (fields.nth(1)?.parse() == Ok(inode)).then_some(())?;
         let access = rights.bytes().zip(0..).map(|(letter, bit)| u64::from(letter != b'-') << bit).sum();
         let words = [hex(start)?, hex(end)? - hex(start)?, access, hex(offset)?];
@@ -103,7 +107,8 @@ fn copy_windows(from: &File, to: &File) -> Option<()> {
     to.set_len(from.metadata().ok()?.len()).ok()?;
     // SAFETY: the descriptor is open, and nothing uses its position.
     let seek = |at: u64, what| u64::try_from(unsafe { libc::lseek(from.as_raw_fd(), at as i64, what) }).ok();
-    let (mut end, mut buffer) = (FILE_WINDOW, Vec::new());
+    let mut end = FILE_WINDOW;
+    let mut buffer = Vec::new();
     while let Some(start) = seek(end, libc::SEEK_DATA) {
         end = seek(start, libc::SEEK_HOLE)?;
         for at in (start..end).step_by(PART as usize) {

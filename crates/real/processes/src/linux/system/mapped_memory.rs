@@ -35,7 +35,8 @@ impl MappedMemory {
     /// Frees the rest of a window, which then reads as zeros.
     pub(in crate::linux) fn clear_from(&self, window: u32, offset: u64) -> io::Result<()> {
         let mode = libc::FALLOC_FL_PUNCH_HOLE | libc::FALLOC_FL_KEEP_SIZE;
-        let (from, length) = ((start(window) + offset) as i64, (FILE_WINDOW - offset) as i64);
+        let from = (start(window) + offset) as i64;
+        let length = (FILE_WINDOW - offset) as i64;
         // SAFETY: the descriptor is open, and rcsim itself maps no window of a file.
         match unsafe { libc::fallocate(self.0.as_raw_fd(), mode, from, length) } {
             0 => Ok(()),

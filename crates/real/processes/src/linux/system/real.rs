@@ -68,7 +68,8 @@ pub(super) fn wait_for_end(id: ProcessId, options: i32) -> Option<ChildState> {
 
 /// The processor time that a process has used; zero if it has ended.
 pub(super) fn processor_time(id: ProcessId) -> Duration {
-    let (mut clock, mut time) = (0, libc::timespec { tv_sec: 0, tv_nsec: 0 });
+    let mut clock = 0;
+    let mut time = libc::timespec { tv_sec: 0, tv_nsec: 0 };
     // SAFETY: both pointers are valid.
     unsafe {
         if libc::clock_getcpuclockid(id.get(), &raw mut clock) == 0 {

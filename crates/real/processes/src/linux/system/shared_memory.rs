@@ -78,7 +78,8 @@ impl SharedMemory {
 
     /// Prepares the mailbox for the next turn, and removes the calls of the last one.
     pub(super) fn write_letter(&mut self, letter: &Letter) {
-        let (mailbox, count) = (self.mailbox(), letter.shortcuts.len().min(SHORTCUTS));
+        let mailbox = self.mailbox();
+        let count = letter.shortcuts.len().min(SHORTCUTS);
         // SAFETY: the fields are mapped, and no index or length comes from the shared memory.
         unsafe {
             (&raw mut (*mailbox).order).write_volatile(letter.order);

@@ -133,9 +133,13 @@ fn execute(job: &Job, library: &OwnedFd) -> io::Result<u32> {
     let pointers = |strings: &[CString]| -> Vec<*mut c_char> {
         strings.iter().map(|string| string.as_ptr().cast_mut()).chain([null_mut()]).collect()
     };
-    let (arguments, variables) = (pointers(&job.arguments), pointers(&job.variables));
-    let (mut actions, mut attributes, mut id) = (MaybeUninit::uninit(), MaybeUninit::uninit(), 0);
-    let (actions, attributes) = (actions.as_mut_ptr(), attributes.as_mut_ptr());
+    let arguments = pointers(&job.arguments);
+    let variables = pointers(&job.variables);
+    let mut actions = MaybeUninit::uninit();
+    let mut attributes = MaybeUninit::uninit();
+    let mut id = 0;
+    let actions = actions.as_mut_ptr();
+    let attributes = attributes.as_mut_ptr();
     // SAFETY: both structures are initialised before use and destroyed after it, and both arrays end with a null pointer.
     let error = unsafe {
         libc::posix_spawn_file_actions_init(actions);

@@ -56,7 +56,8 @@ pub(super) fn launch(host: usize, arguments: &str) -> Launch {
 
 impl Hosts {
     pub(super) fn add(&mut self, process: Box<dyn BinaryProcess>) {
-        let (disk, log) = (Disk::new(), String::new());
+        let disk = Disk::new();
+        let log = String::new();
         self.all.push(Host { process, disk, log, exit: None, wake_ns: None, has_input: true });
     }
 
@@ -111,7 +112,8 @@ impl Hosts {
             monotonic_ns: self.elapsed_ns,
             wall_ns: (1_700_000_000_000 * MS + self.elapsed_ns) as i64,
         };
-        let (host, mut outputs) = (&mut self.all[index], Vec::new());
+        let host = &mut self.all[index];
+        let mut outputs = Vec::new();
         host.wake_ns = host.process.run(clock, &mut outputs)?.until_ns;
         host.has_input = false;
         if let Some(observer) = self.observer {

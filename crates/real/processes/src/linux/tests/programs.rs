@@ -468,7 +468,8 @@ fn nothing_of_the_machine_reaches_a_program_and_randomness_follows_the_seed() {
     let block = if cfg!(target_arch = "aarch64") { "0x210000800010" } else { "0x200000800010" };
     assert!(first.starts_with(&format!("n0 1 16 5000 {block} Tue Nov 14 22:13:20 2023\n")), "{first}");
     assert_eq!(first, again);
-    let (first, other) = (first.lines().nth(1).unwrap(), other.lines().nth(1).unwrap());
+    let first = first.lines().nth(1).unwrap();
+    let other = other.lines().nth(1).unwrap();
     assert!(first.split(' ').zip(other.split(' ')).all(|(left, right)| left != right), "{first}, {other}");
 }
 

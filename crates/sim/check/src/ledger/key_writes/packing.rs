@@ -44,7 +44,8 @@ impl KeyWrites {
         self.unpack(&|_, _| false);
         self.forget_found(0);
         let may_pack = self.are_counts_in_order(until_ns);
-        let (mut old, mut rest) = (Vec::new(), Vec::new());
+        let mut old = Vec::new();
+        let mut rest = Vec::new();
         for ack in std::mem::take(&mut self.acks) {
             self.greatest_old = self.greatest_old.max(ack.change.value);
             if ack.gone.is_some() || ack.trail.told_ns >= until_ns || self.removals.is_open(&ack.change) {
@@ -92,7 +93,8 @@ impl KeyWrites {
         }
         let may_repeat =
             |(_, it): &(_, ValueChange)| lowest.get(&it.field).is_some_and(|low| *low <= it.value);
-        let (mut blocks, mut old) = (std::mem::take(&mut self.blocks), Vec::new());
+        let mut blocks = std::mem::take(&mut self.blocks);
+        let mut old = Vec::new();
         for block in blocks.extract_if(.., |it| it.rows.changes.iter().any(may_repeat) || is_wanted(self, it))
         {
             old.extend(block.writes());
@@ -134,7 +136,9 @@ impl KeyWrites {
 impl WriteBlock {
     fn of(acks: &[AcknowledgedWrite]) -> WriteBlock {
         let mut changes: Vec<(&str, ValueChange)> = Vec::new();
-        let (mut writes, mut trails, mut sightings) = (Vec::new(), Vec::new(), Vec::new());
+        let mut writes = Vec::new();
+        let mut trails = Vec::new();
+        let mut sightings = Vec::new();
         for AcknowledgedWrite { client, command, change, trail, replicas, gone: _ } in acks {
             let is_alike = |(name, it): &(&str, ValueChange)| {
                 (it.kind, &it.field, it.for_ms, name) == (change.kind, &change.field, change.for_ms, command)
@@ -145,7 +149,8 @@ impl WriteBlock {
             });
             changes[index].1.value = changes[index].1.value.max(change.value);
             writes.push([index as u64, change.value, u64::from(*client), to_cell(*replicas)]);
-            let (by, [stream, offset]) = (to_cell(trail.by.map(|it| it.0)), pack_position(trail.position));
+            let by = to_cell(trail.by.map(|it| it.0));
+            let [stream, offset] = pack_position(trail.position);
             let flags = u64::from(trail.is_on_all_replicas) | u64::from(trail.is_unconfirmed) << 1;
             trails.push([
                 by,
@@ -247,7 +252,8 @@ mod tests {
     fn written(kind: fn(u64) -> OperationKind, count: fn(u64) -> u64) -> KeyWrites {
         let mut key = KeyWrites::default();
         for number in 1..=1000 {
-            let (invoked_ns, told_ns) = (number * SECOND_NS, number * (SECOND_NS + 9000));
+            let invoked_ns = number * SECOND_NS;
+            let told_ns = number * (SECOND_NS + 9000);
             let outcome = OperationOutcome::Counted(count(number).cast_signed());
             let write = operation((invoked_ns, told_ns), kind(number), outcome);
             let trail = Trail {
@@ -288,7 +294,8 @@ mod tests {
         let mut block = written(OperationKind::Set, |it| it).blocks.remove(0);
         let mut acks: Vec<_> = block.writes().collect();
         for (step, place) in [0, 0, 3, 0, 0, 3, 3].into_iter().enumerate() {
-            let (position, since_ns) = (unpack_position(1, step as u64), step as u64);
+            let position = unpack_position(1, step as u64);
+            let since_ns = step as u64;
             let look = Sighting { place: Place(place), position, since_ns, last: (step, since_ns) };
             block.see(look);
             acks.iter_mut().for_each(|ack| ack.trail.see(look));

@@ -63,7 +63,8 @@ fn lw_1_wait_promises_the_write_only_if_it_has_counted_every_replica() {
         let mut desk = LedgerBench::new();
         desk.world.places[0].node.offset = Offset(5);
         let plain = operation((SECOND, SECOND), OperationKind::Set(1), OperationOutcome::Written);
-        let (answered_by, replicas) = (Some(Place(0)), Some(u32::from(is_bug)));
+        let answered_by = Some(Place(0));
+        let replicas = Some(u32::from(is_bug));
         desk.answer(Operation { key: KEY.into(), answered_by, replicas, ..plain });
         desk.promoted(8 * SECOND, PromotionCause::Election);
         desk
@@ -395,7 +396,8 @@ fn lw_8_a_full_sync_may_remove_the_write_only_if_the_master_may_lack_it() {
 #[test]
 fn a_command_explains_only_the_keys_that_it_has_changed() {
     both_sides(["deleted", "unknown"], |is_bug| {
-        let (mut desk, at_ns) = (written(LedgerBench::new(), false), 3 * SECOND);
+        let mut desk = written(LedgerBench::new(), false);
+        let at_ns = 3 * SECOND;
         let key = if is_bug { "{la2}other" } else { KEY };
         desk.ledger.announce_edit(&operator_write("del", key, None, at_ns));
         desk.event(at_ns, 0, Event::KeysChanged { slot: Some(Slot::FIRST), gone: 1, ends: false });
@@ -411,7 +413,8 @@ fn a_command_explains_only_the_keys_that_it_has_changed() {
 #[test]
 fn a_move_explains_only_a_takeover_by_the_shard_that_the_slot_came_from() {
     both_sides(["migration", "unknown"], |is_bug| {
-        let (mut desk, taker) = (LedgerBench::new(), if is_bug { 2 } else { 0 });
+        let mut desk = LedgerBench::new();
+        let taker = if is_bug { 2 } else { 0 };
         desk.assign(SECOND, BindCause::Command);
         desk.event(SECOND, 0, moved(0, 1, 9, false));
         desk.set_at(2 * SECOND, 1, 1);
@@ -461,7 +464,8 @@ fn mig_4_an_unfinished_migration_explains_only_the_keys_that_are_at_its_target()
                 desk.holds(1, "1");
             }
             if is_abandoned {
-                let (mark, cause) = (SlotMark::Importing, CloseCause::Stable);
+                let mark = SlotMark::Importing;
+                let cause = CloseCause::Stable;
                 desk.event(
                     3 * SECOND,
                     1,
@@ -481,7 +485,9 @@ fn dv_59_an_atomic_migration_may_lose_only_what_its_source_took_after_giving_it_
         if is_bug {
             desk.set(2 * SECOND, 1);
         }
-        let (mark, slots, why) = (SlotMark::Migrating, moved_slots([0]), SlotMigrationFailure::Cancelled);
+        let mark = SlotMark::Migrating;
+        let slots = moved_slots([0]);
+        let why = SlotMigrationFailure::Cancelled;
         let failure = Event::SlotMigrationFailed { mark, other: node(1), slots, count: 1, first: 0, why };
         desk.event(3 * SECOND, 0, failure);
         if !is_bug {

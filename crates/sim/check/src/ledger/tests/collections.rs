@@ -148,7 +148,8 @@ fn two_masters_that_deliver_the_same_element_are_found_by_the_answers() {
     desk.acknowledge(SECOND, 0, OperationKind::Append(7), CHANGED);
     desk.promoted(2 * SECOND, PromotionCause::Election);
     let popped = || (OperationKind::Pop, OperationOutcome::Read(Some(7)));
-    let ((kind, told), (again, told_again)) = (popped(), popped());
+    let (kind, told) = popped();
+    let (again, told_again) = popped();
     desk.acknowledge(3 * SECOND, 3, kind, told);
     desk.acknowledge(4 * SECOND, 0, again, told_again);
     assert_eq!(desk.end(5 * SECOND), [(7, "last-words")], "that of the old master does not count");

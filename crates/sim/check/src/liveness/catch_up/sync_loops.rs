@@ -35,8 +35,8 @@ impl SyncLoops {
             Event::ReplicaDropped { why: ReplicaDropped::OutputLimit, .. } if syncs.has_begun => {
                 *syncs = Syncs { has_begun: false, failures: syncs.failures + 1 };
                 if syncs.failures == LOOP {
-                    let (name, limit) =
-                        (scene.place_name(place), master.settings().client_output_buffer_limit.replica);
+                    let name = scene.place_name(place);
+                    let limit = master.settings().client_output_buffer_limit.replica;
                     let backlog = master.settings().repl_backlog_size;
                     let raised = match (1..backlog).contains(&limit.hard) {
                         true => format!(", whose hard limit repl-backlog-size raises to {backlog}"),

@@ -47,7 +47,8 @@ impl LinkAges {
     }
 
     pub(super) fn observe(&mut self, place: Place, record: &Record, scene: Scene<'_>) {
-        let (local_ns, disturbances) = (scene.local_ns(place), &scene.facts.disturbances);
+        let local_ns = scene.local_ns(place);
+        let disturbances = &scene.facts.disturbances;
         match record.event {
             Event::CannotFailover { why: CannotFailover::DataAge { limit_ms, .. } } => {
                 let quiet_since_ns =

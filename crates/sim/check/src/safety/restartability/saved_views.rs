@@ -87,7 +87,8 @@ impl SavedViews {
                 self.left_behind.remove(&place);
             }
             Event::Started { .. } => {
-                let (saved, node) = (self.left_behind.remove(&place)?, node?);
+                let saved = self.left_behind.remove(&place)?;
+                let node = node?;
                 let is_comparable = !saved.is_outdated
                     && saved.me == node.me()
                     && saved.emptied == scene.world.disk_emptied(place)

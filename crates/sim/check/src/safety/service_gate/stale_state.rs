@@ -65,7 +65,9 @@ pub(super) fn lacks_majority(node: &dyn NodeView) -> bool {
 }
 
 fn reason_to_be_down(node: &dyn NodeView) -> Option<Down> {
-    let (mut owners, mut reachable, mut has_failed_owner) = (0, 0, false);
+    let mut owners = 0;
+    let mut reachable = 0;
+    let mut has_failed_owner = false;
     for flags in node.slot_owner_flags().into_iter().filter(|flags| flags.any(NodeFlags::MASTER)) {
         owners += 1;
         reachable += u32::from(!flags.any(SILENT));

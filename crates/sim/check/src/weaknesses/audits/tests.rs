@@ -38,7 +38,8 @@ fn chain(version: Version) -> CheckBench {
 
 #[test]
 fn x_5_explains_only_the_epoch_and_one_shard_of_a_replica_of_a_replica() {
-    let (mut bench, differs) = (chain(Version::Redis8), EpochsDiffer(Epoch(1)));
+    let mut bench = chain(Version::Redis8);
+    let differs = EpochsDiffer(Epoch(1));
     for (check, place) in [(differs, 3), (EpochChanged, 3), (SurplusShards(1), 2)] {
         assert_eq!(explain(&mut bench, check, place), "X-5");
     }
@@ -69,7 +70,8 @@ fn empty_master(version: Version, named: u32) -> CheckBench {
 
 #[test]
 fn ep_09_explains_only_the_lowered_epoch_of_a_master_that_an_old_message_has_promoted() {
-    let (mut bench, differs) = (empty_master(Version::Redis8, 3), EpochsDiffer(Epoch(2)));
+    let mut bench = empty_master(Version::Redis8, 3);
+    let differs = EpochsDiffer(Epoch(2));
     assert_eq!([differs, EpochChanged].map(|check| explain(&mut bench, check, 3)), ["EP-09"; 2]);
     assert_unexplained(&mut bench, &[(EpochsDiffer(Epoch(1)), 3), (differs, 1), (TablesDiffer, 3)]);
     bench.promote(PromotionCause::Election, 3, 0, 2);

@@ -11,7 +11,8 @@ use crate::violation::Findings;
 /// Whether FD-07 explains that the first node missed a limit, which began at 100 s, by this much. Each jump has its
 /// second and its size in ms; the size 0 stands for a restart.
 fn explains(jumps: &[(u64, i64)], place: u32, late_ms: i64) -> bool {
-    let (world, mut facts) = (FakeWorld::new(3, 0), Facts::new(TimeLimits::new(0)));
+    let world = FakeWorld::new(3, 0);
+    let mut facts = Facts::new(TimeLimits::new(0));
     for &(second, by_ms) in jumps {
         let event = if by_ms == 0 {
             Event::Started { node: node(place), fresh: false }
@@ -54,7 +55,8 @@ fn ck_1_a_jump_explains_exactly_the_time_that_the_clock_lost_or_gained() {
 
 #[test]
 fn ck_1_a_slow_clock_needs_longer_to_catch_up() {
-    let (world, mut facts) = (FakeWorld::new(3, 0), Facts::new(TimeLimits::new(0)));
+    let world = FakeWorld::new(3, 0);
+    let mut facts = Facts::new(TimeLimits::new(0));
     let event = Event::ClockJumped { by_ms: -1000 };
     facts.observe(&Record { at_ns: 0, place: Some(Place(0)), event }, &world);
     facts.timing.second_ns = 1010 * MS;

@@ -227,7 +227,8 @@ fn x_63_explains_a_hang_only_while_a_new_replica_leads_into_a_cycle() {
         bench.event(0, Event::Exited { why });
         bench.known("S21")
     };
-    let (release, hang) = ("Valkey 8.0.1", ExitCause::Watchdog);
+    let release = "Valkey 8.0.1";
+    let hang = ExitCause::Watchdog;
     assert_eq!(known(release, &[Some(0)], 1, hang), [Some("X-63")]);
     assert_eq!(known(release, &[], 1, hang), [None], "there is no cycle");
     assert_eq!(known(release, &[Some(0), None], 1, hang), [None], "the cycle has ended");
@@ -276,8 +277,10 @@ fn x_64_explains_its_assertion_only_while_the_promoted_successor_is_listed_as_a_
         }
         crash(bench, report(&format!("assertion '{condition}'"), "getNodeByQuery"))
     };
-    let (release, cycle) = ("Valkey 8.0.1", "primary->replicaof == ((void *)0)");
-    let (follows, old) = (|| (0, demoted(1)), || (0, role_seen(1, Some(0))));
+    let release = "Valkey 8.0.1";
+    let cycle = "primary->replicaof == ((void *)0)";
+    let follows = || (0, demoted(1));
+    let old = || (0, role_seen(1, Some(0)));
     assert_eq!(known(release, cycle, &[follows(), old()]), Some("X-64"));
     assert_eq!(known("Valkey 8.1.1", cycle, &[follows(), old()]), None);
     assert_eq!(known(release, "a", &[follows(), old()]), None);
@@ -294,7 +297,8 @@ fn x_64_explains_its_assertion_only_while_the_promoted_successor_is_listed_as_a_
 
 #[test]
 fn x_68_explains_only_the_lookup_of_a_shard_channel_in_a_transaction_or_a_busy_script() {
-    let (missing, own) = ("assertion 'de != NULL'", "sunsubscribeCommand call execCommand");
+    let missing = "assertion 'de != NULL'";
+    let own = "sunsubscribeCommand call execCommand";
     for (release, signature, top, callers, is_known) in [
         ("Redis 7.4.7", missing, "", own, true),
         ("Redis 8.6.2", missing, "", "freeClient clientCommand call execCommand", true),
@@ -384,8 +388,10 @@ fn x_71_explains_only_its_own_loop_while_the_old_master_follows_a_restarted_succ
         bench.known("S21")
     };
     let starts = || (2, Event::Started { node: node(2), fresh: false });
-    let (wins, follows) = (|| (2, promoted(PromotionCause::Takeover, 1, 9)), || (0, role_seen(1, Some(2))));
-    let (release, story) = ("Redis 7.4.7", [starts(), wins(), follows()]);
+    let wins = || (2, promoted(PromotionCause::Takeover, 1, 9));
+    let follows = || (0, role_seen(1, Some(2)));
+    let release = "Redis 7.4.7";
+    let story = [starts(), wins(), follows()];
     assert_eq!(known(release, SHARD_SEARCH, &story), [Some("X-71")]);
     assert_eq!(known("Valkey 9.1.0", SHARD_SEARCH, &story), [None]);
     for stack in ["", "+0x1 clusterProcessPacket", &format!("clusterDelNode {SHARD_SEARCH}")] {
@@ -404,7 +410,8 @@ fn x_71_explains_only_its_own_loop_while_the_old_master_follows_a_restarted_succ
 
 #[test]
 fn x_72_explains_its_assertion_only_with_swapdb_in_the_first_sync_with_a_new_master() {
-    let (empty, socket) = ("hashtableSize(ht) == 0", "replicaLoadPrimaryRDBFromSocket");
+    let empty = "hashtableSize(ht) == 0";
+    let socket = "replicaLoadPrimaryRDBFromSocket";
     let events = [demoted(1), Event::ReplicationUp { master: node(1), full: true, offset: Offset(1) }];
     for (load, count, condition, caller, expected) in [
         (DisklessLoad::SwapDb, 1, empty, socket, Some("X-72")),

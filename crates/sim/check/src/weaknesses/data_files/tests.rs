@@ -179,7 +179,8 @@ fn so_11_dropped_keys_explain_their_slot_until_the_second_rewrite() {
 
 #[test]
 fn dv_68_an_unreadable_snapshot_is_explained_only_if_a_later_version_may_have_written_it() {
-    let (old, new) = (Version::Redis70, Version::Valkey81);
+    let old = Version::Redis70;
+    let new = Version::Valkey81;
     for (is_log, cause) in [(true, "X-23"), (false, "newer-snapshot")] {
         // Each version in turn saves the file, but the last one fails to load it.
         for (versions, expected) in [(&[new, old][..], cause), (&[old, new], "?"), (&[new, old, old], "?")] {

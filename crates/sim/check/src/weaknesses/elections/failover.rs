@@ -28,7 +28,9 @@ type Found = Option<(Obstacle, Mark)>;
 
 /// The obstacle of this kind that one candidate has, if all the others have one too.
 pub(super) fn blocked(kind: Obstacle, violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
-    let (vacancy, slot, miss) = (violation.detail::<Vacancy>()?, violation.slot?, violation.miss?);
+    let vacancy = violation.detail::<Vacancy>()?;
+    let slot = violation.slot?;
+    let miss = violation.miss?;
     let obstacle = |candidate: &Candidate| {
         let view = scene.running(candidate.place)?;
         let candidate = &candidate.at_present(view, miss.since_ns, scene);
@@ -129,7 +131,9 @@ impl<'a> Case<'a> {
 
     /// The elections since the last fault count. If there was none, because the data became too old, all since the failure do.
     fn outvoted(&self) -> Found {
-        let (me, mut epochs, mut is_outvoted) = (self.view.me(), Vec::new(), false);
+        let me = self.view.me();
+        let mut epochs = Vec::new();
+        let mut is_outvoted = false;
         let mut since_ns = self.miss.since_ns;
         if !self.own().any(|it| it.at_ns >= since_ns && matches!(it.event, Event::ElectionStarted { .. })) {
             since_ns = self.vacancy.failed_ns;
@@ -161,8 +165,10 @@ impl<'a> Case<'a> {
 
     /// The age explains only a candidate that had no chance: it has not been idle, and no election had time without faults.
     fn old_data(&self) -> Found {
-        let (refusal, timing) = (self.candidate.refusal.as_ref()?, self.scene.facts.timing);
-        let (place, refused_ns) = (self.candidate.place, refusal.record.at_ns);
+        let refusal = self.candidate.refusal.as_ref()?;
+        let timing = self.scene.facts.timing;
+        let place = self.candidate.place;
+        let refused_ns = refusal.record.at_ns;
         if self.candidate.premature_ns > 0 {
             let idle_ns =
                 self.view.settings().repl_ping_replica_period.unsigned_abs().saturating_mul(timing.second_ns);
@@ -201,7 +207,8 @@ impl<'a> Case<'a> {
     /// A majority got these requests and refused them for their epochs, so no fault was in the way. One refusal can come from
     /// an election that the candidate had missed.
     fn elections_refused_without_a_rival(&self) -> usize {
-        let (mut denials, mut refused) = (0, 0);
+        let mut denials = 0;
+        let mut refused = 0;
         for record in self.since_failure().rev() {
             match record.event {
                 Event::ElectionStarted { .. } if record.place == Some(self.candidate.place) => denials = 0,

@@ -68,7 +68,8 @@ pub(super) fn offset_zero(violation: &Violation, _: Scene<'_>) -> Option<Mark> {
 
 /// The pause ends at once if its end is before the cached time, which only a cron or a command refreshes (CK-2).
 pub(super) fn stale_cached_time(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
-    let (pause, timing) = (pause(violation)?, scene.facts.timing);
+    let pause = pause(violation)?;
+    let timing = scene.facts.timing;
     let master = pause.place?;
     scene.series_at(master, pause.at_ns).filter(|it| !it.has(Change::TimeIsCachedEachTurn))?;
     let jump = scene.records_until(master, pause.at_ns).find(|it| jump_ns(it) < 0)?;
@@ -79,7 +80,8 @@ pub(super) fn stale_cached_time(violation: &Violation, scene: Scene<'_>) -> Opti
 }
 
 pub(super) fn second_request(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
-    let (master, since_ns) = (*violation.places.first()?, violation.miss?.since_ns);
+    let master = *violation.places.first()?;
+    let since_ns = violation.miss?.since_ns;
     let last = scene.last_of(master, &[EventKind::ManualFailoverPaused])?;
     (last.at_ns > since_ns).then(|| Mark::of(last).sized(last.at_ns - since_ns))
 }

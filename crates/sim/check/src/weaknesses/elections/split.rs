@@ -44,7 +44,8 @@ pub(super) fn same_epoch(violation: &Violation, scene: Scene<'_>) -> Option<Mark
 
 pub(super) fn missed_takeover(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let split = Split::of(violation, scene).filter(|it| it.has_outdated_majority())?;
-    let (view, claims) = (scene.running(split.lower)?, &scene.facts.claims);
+    let view = scene.running(split.lower)?;
+    let claims = &scene.facts.claims;
     let missed = claims.true_owners().into_iter().filter(|place| {
         claims
             .of(*place)
@@ -62,8 +63,10 @@ pub(super) fn counts_itself(violation: &Violation, scene: Scene<'_>) -> Option<M
 
 /// A PONG time from a clock that is ahead puts the next PING off by the difference (GS-9).
 pub(super) fn pong_from_the_future(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
-    let (split, timing) = (Split::of(violation, scene).filter(|it| it.is_isolated)?, scene.facts.timing);
-    let (since_ns, journal) = (violation.miss?.since_ns, &scene.facts.journal);
+    let split = Split::of(violation, scene).filter(|it| it.is_isolated)?;
+    let timing = scene.facts.timing;
+    let since_ns = violation.miss?.since_ns;
+    let journal = &scene.facts.journal;
     // The times that a node stored before a jump back are ahead until its clock has caught up.
     let highest_error_ns = |place| {
         let back = journal.at(place).map(|it| (it.at_ns, jump_ns(it).min(0).unsigned_abs()));

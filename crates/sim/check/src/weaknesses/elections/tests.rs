@@ -178,7 +178,8 @@ fn a_shard_that_votes_twice_explains_two_majorities() {
 
 #[test]
 fn a_move_explains_a_vote_only_for_its_own_slots() {
-    let (all, one) = (|| moved_slots(0..5462), || moved_slots([0]));
+    let all = || moved_slots(0..5462);
+    let one = || moved_slots([0]);
     for (cause, slots, waited_s, expected) in [
         (BindCause::Update, all(), 0, "SL-01"),
         (BindCause::Update, one(), 0, "SL-01 ?"),
@@ -330,9 +331,10 @@ fn ep_6_a_reset_replica_explains_a_collision_that_the_smaller_id_cannot_see() {
 #[test]
 fn a_master_beyond_its_announced_offset_needs_a_cause_in_that_pause() {
     let paused = || Event::ManualFailoverPaused { replica: node(3) };
-    let (gave_up, dropped) = (|| Event::ManualFailoverTimedOut, || Event::KeysDropped { keys: 1 });
-    let (took_over, jumped) =
-        (|| promoted(PromotionCause::Takeover, 4, 8), |by_ms| Event::ClockJumped { by_ms });
+    let gave_up = || Event::ManualFailoverTimedOut;
+    let dropped = || Event::KeysDropped { keys: 1 };
+    let took_over = || promoted(PromotionCause::Takeover, 4, 8);
+    let jumped = |by_ms| Event::ClockJumped { by_ms };
     // The master's events with its offsets. It announces 50, and reaches 60.
     for (version, events, expected) in [
         (Version::Redis70, [(paused(), 50), (gave_up(), 50)], "X-14"),
@@ -369,7 +371,8 @@ fn a_running_import_explains_one_select_during_the_pause_and_no_write() {
         [(Started, 73, "imported-select"), (Started, 100, "?"), (Succeeded, 73, "?")]
     {
         let mut bench = CheckBench::of_version(3, 3, Version::Valkey90);
-        let (mark, slots) = (SlotMark::Importing, crate::testing::moved_slots([6000]));
+        let mark = SlotMark::Importing;
+        let slots = crate::testing::moved_slots([6000]);
         bench.world.places[0].node.offset = Offset(50);
         bench.event(0, Event::SlotMigration { mark, other: node(1), slots, count: 1, first: 6000, stage });
         bench.event(3, REQUESTED);

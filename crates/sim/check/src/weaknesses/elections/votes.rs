@@ -28,7 +28,8 @@ pub(super) enum Flaw {
 
 /// A flaw of this kind, if the flaws together account for every missing vote. Two true majorities need a shard that voted twice.
 pub(super) fn flawed(kind: Flaw, violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
-    let (wins, epoch) = (violation.detail::<Vec<Win>>()?, violation.epoch?);
+    let wins = violation.detail::<Vec<Win>>()?;
+    let epoch = violation.epoch?;
     let mut flaws = Vec::new();
     for win in wins.iter().filter(|win| !win.has_majority()) {
         let missed: Vec<_> = win.uncounted.iter().filter_map(|it| why_uncounted(it, win, scene)).collect();
@@ -85,7 +86,8 @@ fn why_uncounted(missing: &Uncounted, win: &Win, scene: Scene<'_>) -> Option<(Fl
 /// The event by which a master joined the winner's table or got the slot by a migration, unless the winner has heard that master
 /// more than a heartbeat round later. Gossip names no slots (GS-2).
 fn newcomer<'a>(missing: &Uncounted, win: &Win, scene: Scene<'a>) -> Option<&'a Record> {
-    let (master, home) = (missing.master, scene.world.place_of(missing.master));
+    let master = missing.master;
+    let home = scene.world.place_of(missing.master);
     let cause = scene.facts.journal.since(0).find(|record| match &record.event {
         Event::NodeAdded { node, .. } | Event::HandshakeCompleted { node, .. } => {
             record.place == Some(win.place) && *node == master

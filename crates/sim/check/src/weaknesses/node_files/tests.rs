@@ -145,7 +145,8 @@ fn nc_7_a_lie_explains_an_unreadable_or_empty_file_until_it_is_read() {
 fn nc_4_a_tear_reaches_only_slots_that_are_in_no_state_since_the_fsync() {
     let slot = Slot::FIRST;
     for (is_synced, has_lost) in [(true, true), (false, false)] {
-        let (mut world, mut facts) = (FakeWorld::new(3, 1), crate::facts::Facts::default());
+        let mut world = FakeWorld::new(3, 1);
+        let mut facts = crate::facts::Facts::default();
         let events = [moved(0, 1, 9, false), Event::ConfigSaved { fsync: is_synced }, Event::PoweredOff];
         for event in events.into_iter().chain([Event::Started { node: node(2), fresh: false }]) {
             world.now_ns += SECOND;

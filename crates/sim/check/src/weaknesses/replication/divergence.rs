@@ -38,7 +38,10 @@ const INLINE_ERRORS: [&str; 2] = ["invalid RESP", "inline protocol"];
 pub(super) fn refused_keys(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let refusal = |record: &Record| {
         let Event::ReplicationError { master, slot, ref error, .. } = record.event else { return None };
-        let master = scene.world.place_of(master?).filter(|_| error.contains(UNREADABLE_PAYLOAD))?;
+        let master = scene.world.place_of(master?)?;
+        if !error.contains(UNREADABLE_PAYLOAD) {
+            return None;
+        }
         let version = |place| scene.version_at(place, record.at_ns);
         if version(record.place?)?.reads_snapshots(version(master)?.snapshots()) {
             return None;
@@ -149,7 +152,8 @@ pub(super) fn lost_after_cut_request(violation: &Violation, scene: Scene<'_>) ->
 /// The start of the import whose request has caused this error of a replica.
 fn missed_import(record: &Record, scene: Scene<'_>) -> Option<Mark> {
     let Event::ReplicationError { master, error, .. } = &record.event else { return None };
-    let (replica, master) = (record.place?, scene.world.place_of((*master)?)?);
+    let replica = record.place?;
+    let master = scene.world.place_of((*master)?)?;
     if !INLINE_ERRORS.iter().any(|part| error.contains(part)) {
         return None;
     }
@@ -240,7 +244,9 @@ pub(super) fn find_cause(
 
 /// The records of the nodes that have held the data which a place had at a time, newest first.
 fn history(place: Place, at_ns: u64, scene: Scene<'_>) -> Vec<&Record> {
-    let (mut holder, mut is_after_snapshot, mut has_loaded) = (Some(place), false, false);
+    let mut holder = Some(place);
+    let mut is_after_snapshot = false;
+    let mut has_loaded = false;
     let mut records = Vec::new();
     for record in scene.facts.journal.since(0).skip_while(|record| record.at_ns > at_ns) {
         match record.event {
@@ -269,7 +275,8 @@ mod tests {
     use crate::testing::*;
 
     fn error(text: &str) -> Event {
-        let (master, slot) = (Some(node(0)), Some(Slot::FIRST));
+        let master = Some(node(0));
+        let slot = Some(Slot::FIRST);
         Event::ReplicationError { master, command: "restore".into(), slot, error: text.into() }
     }
 
@@ -289,9 +296,11 @@ mod tests {
         slots: &[Slot],
     ) -> Vec<Option<&'static str>> {
         bench.advance(SECOND);
-        let (stream, offset) = (ReplicationId([7; 5]), Offset(bench.world.now_ns.cast_signed()));
+        let stream = ReplicationId([7; 5]);
+        let offset = Offset(bench.world.now_ns.cast_signed());
         for (place, slots) in places.into_iter().zip([&[], slots]) {
-            let (view, data) = (&mut bench.world.places[place as usize].node, DataDigest(slots.len() as u64));
+            let view = &mut bench.world.places[place as usize].node;
+            let data = DataDigest(slots.len() as u64);
             view.keys = slots.iter().map(|slot| (*slot, 1)).collect();
             view.data = Some(DataPoint { stream, offset, data });
             bench.event(place, Event::StreamMark { stream, offset, data });
@@ -302,7 +311,8 @@ mod tests {
     #[test]
     fn dv_58_an_import_explains_an_inline_command_only_if_the_replica_has_missed_its_start() {
         fn import(bench: &mut CheckBench, place: u32) {
-            let (mark, stage) = (SlotMark::Importing, SlotMigrationStage::Started);
+            let mark = SlotMark::Importing;
+            let stage = SlotMigrationStage::Started;
             let slots = rcsim_observe::MovedSlots(SlotSet::range(Slot::LAST, Slot::LAST));
             let first = Slot::LAST.number();
             bench.event(place, Event::SlotMigration { mark, other: node(2), slots, count: 1, first, stage });
@@ -311,11 +321,13 @@ mod tests {
         fn explain(version: Version, text: &str, history: fn(&mut CheckBench)) -> Vec<Option<&'static str>> {
             let mut bench = CheckBench::of_version(3, 3, version);
             history(&mut bench);
-            let (master, command) = (Some(node(0)), "".into());
+            let master = Some(node(0));
+            let command = "".into();
             bench.event(3, Event::ReplicationError { master, command, slot: None, error: text.into() });
             bench.known("S28")
         }
-        let (valkey, inline) = (Version::Valkey91, "invalid RESP");
+        let valkey = Version::Valkey91;
+        let inline = "invalid RESP";
         for text in [inline, "Protocol error (Master using the inline protocol. Desync?)"] {
             assert_eq!(explain(valkey, text, |bench| import(bench, 0)), [Some("X-60")]);
         }
@@ -329,7 +341,8 @@ mod tests {
         assert_eq!(explain(valkey, inline, received), [None]);
         let promoted = |bench: &mut CheckBench| {
             import(bench, 0);
-            let (cause, old_master) = (PromotionCause::Election, Some(node(3)));
+            let cause = PromotionCause::Election;
+            let old_master = Some(node(3));
             bench.event(0, Event::Promoted { cause, old_master, epoch: rcsim_protocol::Epoch(9), slots: 1 });
         };
         assert_eq!(explain(valkey, inline, promoted), [None]);
@@ -356,7 +369,8 @@ mod tests {
         fn explain(command: &str, text: &str, history: fn(&mut CheckBench)) -> Vec<Option<&'static str>> {
             let mut bench = CheckBench::new(3, 3);
             history(&mut bench);
-            let (master, command) = (Some(node(0)), command.into());
+            let master = Some(node(0));
+            let command = command.into();
             bench.event(3, Event::ReplicationError { master, command, slot: None, error: text.into() });
             bench.known("S28")
         }
@@ -492,7 +506,8 @@ mod tests {
             bench.world.places[3].node.has_expired_keys = has_expired_keys;
             bench.event(3, demoted(0));
             bench.advance(MS);
-            let (cause, old_master) = (PromotionCause::Update, Some(node(0)));
+            let cause = PromotionCause::Update;
+            let old_master = Some(node(0));
             let promotion = Event::Promoted { cause, old_master, epoch: Epoch(2), slots: 0 };
             bench.turn(Some(Place(3)), vec![promotion, role_seen(2, Some(named))]);
             bench.advance(MS);
@@ -516,7 +531,9 @@ mod tests {
             bench.event(3, error(text));
             assert_eq!(bench.known("S28"), [expected]);
         }
-        let (mut bench, stream, offset) = (affected(), ReplicationId([7; 5]), Offset(9));
+        let mut bench = affected();
+        let stream = ReplicationId([7; 5]);
+        let offset = Offset(9);
         for (place, data) in [(0, DataDigest(1)), (3, DataDigest(2))] {
             bench.world.places[place as usize].node.data = Some(DataPoint { stream, offset, data });
             bench.event(place, Event::StreamMark { stream, offset, data });

@@ -22,7 +22,8 @@ mod tests {
     const SAVED: Event = Event::RdbSaved { size: 1 };
 
     fn leaves() -> Event {
-        let (mark, stage) = (SlotMark::Migrating, SlotMigrationStage::Succeeded);
+        let mark = SlotMark::Migrating;
+        let stage = SlotMigrationStage::Succeeded;
         Event::SlotMigration { mark, other: node(1), slots: moved_slots([0]), count: 1, first: 0, stage }
     }
 

@@ -60,7 +60,9 @@ pub(super) fn failed_save(violation: &Violation, scene: Scene<'_>) -> Option<Mar
 /// A refusal has no event, so the cause is the one after which the replica had to connect.
 pub(super) fn denied(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let (lag, replica, master) = ends(violation, scene)?;
-    let (error, own, theirs) = (replica.master_refusal()?, replica.settings(), master.settings());
+    let error = replica.master_refusal()?;
+    let own = replica.settings();
+    let theirs = master.settings();
     let is_denied = if ["NOAUTH", "WRONGPASS", "ERR AUTH"].iter().any(|start| error.starts_with(start)) {
         !own.masteruser.is_empty() || theirs.requirepass.is_empty() || own.masterauth != theirs.requirepass
     } else {
@@ -85,7 +87,8 @@ pub(super) fn unreadable_snapshot(violation: &Violation, scene: Scene<'_>) -> Op
 
 /// The master's event does not name the replica, so this replica must have lost a connection after it (RP-22).
 pub(super) fn output_limit(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
-    let (lag, since_ns) = (violation.detail::<Lag>()?, violation.miss?.since_ns);
+    let lag = violation.detail::<Lag>()?;
+    let since_ns = violation.miss?.since_ns;
     let loss = scene.last_of(lag.replica, &[EventKind::SyncAborted, EventKind::ReplicationDown])?;
     let is_drop = |record: &&Record| {
         record.at_ns <= loss.at_ns
@@ -137,7 +140,8 @@ mod tests {
             bench.world.places[3].node.replication_up = false;
             bench.event(0, demoted(followed));
             bench.advance(MS);
-            let (cause, old_master) = (PromotionCause::Update, Some(node(followed)));
+            let cause = PromotionCause::Update;
+            let old_master = Some(node(followed));
             let promotion = Event::Promoted { cause, old_master, epoch: Epoch(1), slots: 0 };
             bench.turn(Some(Place(0)), vec![promotion, role_seen(3, Some(0))]);
             if restarts {
@@ -176,7 +180,8 @@ mod tests {
         fn refuse(world: &mut FakeWorld, error: &'static str) {
             world.places[3].node.master_refusal = Some(error);
         }
-        let (repaired, failed) = ((0, &Event::FaultEnded { fault: 0 }), (0, &Event::RdbSaveFailed));
+        let repaired = (0, &Event::FaultEnded { fault: 0 });
+        let failed = (0, &Event::RdbSaveFailed);
         assert_eq!(explain(|world| refuse(world, AOF), &[repaired]), Some("X-41"));
         assert_eq!(explain(|world| refuse(world, AOF), &[repaired, (0, &Event::AofError)]), None);
         assert_eq!(explain(|_| (), &[repaired, failed]), None);

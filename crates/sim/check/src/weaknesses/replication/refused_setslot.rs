@@ -12,7 +12,8 @@ use crate::weaknesses::detector::{Mark, Scene, Violation};
 pub(super) fn unknown_migration_partner(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let record = violation.detail::<Record>()?;
     let Event::ReplicationError { master, command, error, .. } = &record.event else { return None };
-    let (replica, (source, master)) = (scene.world.node(record.place?)?, scene.find_running((*master)?)?);
+    let replica = scene.world.node(record.place?)?;
+    let (source, master) = scene.find_running((*master)?)?;
     let has_flag = |view: &dyn NodeView, node, flag| view.peer(node).is_some_and(|peer| peer.flags.any(flag));
     let is_refused = |node: NodeIx| match error.rsplit_once(" node ") {
         // This error names no node.
@@ -76,7 +77,8 @@ mod tests {
                 Some(flags) => view.peer_mut(node(2)).flags = flags,
                 None => _ = view.peers.remove(&node(2)),
             }
-            let (master, command) = (Some(node(0)), "cluster|setslot".into());
+            let master = Some(node(0));
+            let command = "cluster|setslot".into();
             bench.event(
                 3,
                 Event::ReplicationError { master, command, slot: None, error: error.as_str().into() },
@@ -121,7 +123,8 @@ mod tests {
                     _ => panic!("unknown step {step}"),
                 }
             }
-            let (master, command) = (Some(node(0)), "cluster|setslot".into());
+            let master = Some(node(0));
+            let command = "cluster|setslot".into();
             bench.event(3, Event::ReplicationError { master, command, slot: None, error: text.into() });
             assert_eq!(bench.exempted("S28").len() + bench.known("S28").len(), 1, "{history}");
             bench.known("S28").is_empty()

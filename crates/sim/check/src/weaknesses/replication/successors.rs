@@ -48,7 +48,8 @@ pub(super) fn moved(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
 /// A replica that moves gives up its offset, so that it ranks last. It keeps the offset of a link that was already down
 /// (DV-21).
 pub(super) fn moved_without_advantage(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
-    let (mark, succession) = (moved(violation, scene)?, *violation.detail::<Succession>()?);
+    let mark = moved(violation, scene)?;
+    let succession = *violation.detail::<Succession>()?;
     let offset = since_last_sync(succession, scene).find_map(|record| match record.event {
         Event::ElectionScheduled { offset, .. } => Some(offset),
         _ => None,
@@ -126,7 +127,8 @@ mod tests {
 
     #[test]
     fn missing_data_need_a_start_without_a_limit_or_a_flush() {
-        let (started, crashed) = (Event::Started { node: node(3), fresh: false }, Event::Crashed);
+        let started = Event::Started { node: node(3), fresh: false };
+        let crashed = Event::Crashed;
         let aborted = Event::SyncAborted { why: ReplicationDown::Lost, received: 10 };
         let cases: [(_, &[&Event], _); 4] = [
             (0, &[&crashed, &started], Some("EL-04")),

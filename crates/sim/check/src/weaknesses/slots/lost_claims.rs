@@ -35,7 +35,8 @@ pub(super) fn false_update(case: &Case<'_>) -> Option<Mark> {
 /// The first UPDATE in the chain that led to a move, if it paired a master's new epoch with its old slots. Every packet
 /// tells the sender's epoch, but only a heartbeat its slots (PK-9, PK-27). PUBLISH has no event, and starts no chain.
 fn origin_of_update<'a>(case: &Case<'a>, moved: &Move) -> Option<&'a Record> {
-    let (master, world) = (moved.to?, case.scene.world);
+    let master = moved.to?;
+    let world = case.scene.world;
     let took_ns = epoch_taken_ns(case, master, moved.to_epoch)?;
     let is_update = |it: &&Record| {
         matches!(it.event, Event::StaleClaim { sender, owner, answered: true }
@@ -194,7 +195,8 @@ fn taken_back<'a>(case: &Case<'a>) -> Option<&'a Move> {
 fn unheard<'a>(case: &Case<'a>) -> Option<&'a Move> {
     case.rivals().find_map(|(side, rival)| {
         let (gain, _) = assignments(case).find(|(_, taker)| *taker == rival)?;
-        let (kept, epoch) = (side.owner?, case.scene.facts.claims.of_node(rival)?.epoch);
+        let kept = side.owner?;
+        let epoch = case.scene.facts.claims.of_node(rival)?.epoch;
         let is_outranked = side.epoch_of(kept) >= Some(epoch) && (case.serves(kept) || case.is_gone(kept));
         // An UPDATE about the dead owner is ignored if the view knows its epoch (PK-24).
         let is_silenced = case.is_gone(rival) && (!case.serves(kept) || side.epoch_of(rival) >= Some(epoch));

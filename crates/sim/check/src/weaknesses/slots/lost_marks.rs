@@ -37,7 +37,8 @@ pub(super) fn failed_over(violation: &Violation, scene: Scene<'_>) -> Option<Mar
 
 pub(super) fn both_marks(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let lost: &LostMark = violation.detail()?;
-    let (slot, (_, node)) = (lost.history.slot, scene.find_running(lost.node)?);
+    let slot = lost.history.slot;
+    let (_, node) = scene.find_running(lost.node)?;
     let has_both = lost.mark == SlotMark::Importing && node.migrating().iter().any(|(open, _)| *open == slot);
     let start =
         scene.records_since(lost.place, lost.set_ns).rfind(|it| matches!(it.event, Event::Started { .. }))?;

@@ -163,7 +163,8 @@ pub(super) fn elected_after_return(it: &Inheritance<'_>) -> Option<Mark> {
     let is_role = |record: &&Record| {
         matches!(record.event, Event::Promoted { .. } | Event::Reconfigured { .. } | Event::Started { .. })
     };
-    let (scene, promoted_ns) = (it.scene, it.promotion.at_ns);
+    let scene = it.scene;
+    let promoted_ns = it.promotion.at_ns;
     let moved = it.before().filter(|record| record.at_ns < promoted_ns).find(is_role)?;
     let Event::Reconfigured { master, cause: ReconfigureCause::SubReplica, .. } = moved.event else {
         return None;
@@ -296,7 +297,8 @@ pub(super) fn reassigned(it: &Inheritance<'_>) -> Option<Mark> {
 /// A successor that deletes a slot before its first claim leaves that slot to the old master, whose other replicas then do
 /// not follow it (SO-14). One of them can take over that slot, with the keys of all the others.
 pub(super) fn split_shard(it: &Inheritance<'_>) -> Option<Mark> {
-    let (scene, promoted_ns) = (it.scene, it.promotion.at_ns);
+    let scene = it.scene;
+    let promoted_ns = it.promotion.at_ns;
     let last = it.last_move()?;
     let mut gains = it.keys.history.own_moves(last.to?).filter(|gain| gain.taker.is_some());
     let gain = gains.find(|gain| gain.at_ns <= last.at_ns)?;

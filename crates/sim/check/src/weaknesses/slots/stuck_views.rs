@@ -94,7 +94,8 @@ pub(super) fn fallen_owner(case: &Case<'_>) -> Option<Mark> {
                 _ => None,
             }
         });
-        let ((low, cause, fall), (high, ..)) = (epochs.next()?, epochs.next()?);
+        let (low, cause, fall) = epochs.next()?;
+        let (high, ..) = epochs.next()?;
         (cause == EpochCause::LateMessage && low < claim.epoch && claim.epoch < high).then(|| case.mark(fall))
     })
 }

@@ -66,7 +66,8 @@ impl Story {
     }
 
     fn believes_of(&mut self, slot: u16, place: u32, owner: u32) -> &mut Story {
-        let (view, slot) = (self.view(place), Slot::new(slot).expect("a slot"));
+        let view = self.view(place);
+        let slot = Slot::new(slot).expect("a slot");
         view.peers.values_mut().for_each(|peer| _ = peer.slots.remove(slot));
         view.owners[slot.index()] =
             view.peers.get_mut(&node(owner)).map(|peer| peer.slots.insert(slot)).map(|_| node(owner));
@@ -183,7 +184,8 @@ fn pk_27_an_update_reverts_a_move_only_after_a_packet_without_slots() {
 #[test]
 fn dv_58_a_granted_slot_falls_back_to_its_source() {
     let events = |it: &mut Story| {
-        let (slots, stage) = (moved_slots([it.slot]), SlotMigrationStage::Granted);
+        let slots = moved_slots([it.slot]);
+        let stage = SlotMigrationStage::Granted;
         it.at(
             0,
             Event::SlotMigration { mark: Migrating, other: node(1), slots, count: 1, first: it.slot, stage },
@@ -413,7 +415,8 @@ fn mig_10_one_end_of_a_migration_loses_its_mark() {
 #[test]
 fn bt_7_keys_that_came_back_open_a_slot() {
     let events = |it: &mut Story| {
-        let (slot, cause) = (Slot::FIRST, OpenCause::KeysFound);
+        let slot = Slot::FIRST;
+        let cause = OpenCause::KeysFound;
         it.at(1, Event::SlotOpened { slot, mark: Importing, other: node(0), cause });
         it.view(1).importing.insert(Slot::FIRST, node(0));
     };

@@ -167,7 +167,8 @@ impl StreamNode {
         let mut next = || elements.next();
         let number =
             |element: Option<&Bytes>| -> Option<i64> { std::str::from_utf8(element?).ok()?.parse().ok() };
-        let (live, deleted) = (number(next())?, number(next())?);
+        let live = number(next())?;
+        let deleted = number(next())?;
         let names = (0..number(next())?).map(|_| next().cloned()).collect::<Option<Vec<Bytes>>>()?;
         number(next())?;
         let mut node = StreamNode::with_names(names);

@@ -88,7 +88,8 @@ impl StreamValue {
     /// Trims entry by entry, so `~` only brings its limit. The trim ends in the first node that is partly within the
     /// threshold, even if kept entries leave the stream too long.
     fn trim_by_policy(&mut self, trim: StreamTrim) {
-        let (before, mut next) = (self.len, self.nodes.keys().next().copied());
+        let before = self.len;
+        let mut next = self.nodes.keys().next().copied();
         while let Some(node_id) = next {
             let node = &self.nodes[&node_id];
             if trim.most > 0 && before - self.len + node.len() > trim.most {
@@ -134,7 +135,8 @@ impl StreamValue {
                 continue;
             }
             if !trim.is_rough {
-                let (node_id, ids) = (*oldest.key(), Vec::from_iter(oldest.get().entries().map(|it| it.id)));
+                let node_id = *oldest.key();
+                let ids = Vec::from_iter(oldest.get().entries().map(|it| it.id));
                 for id in ids {
                     if trim.to.covers_entry(id, self.len) {
                         self.mark_trimmed(node_id, id);

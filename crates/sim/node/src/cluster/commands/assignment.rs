@@ -56,10 +56,11 @@ impl Cluster {
         if !command.len().is_multiple_of(2) {
             return Err(wrong_arity(&format!("cluster|{name}")));
         }
-        let (mut slots, mut seen) = (Vec::new(), SlotSet::empty());
+        let mut slots = Vec::new();
+        let mut seen = SlotSet::empty();
         for index in (2..command.len()).step_by(2) {
-            let (first, last) =
-                (parse_slot_argument(command, index)?, parse_slot_argument(command, index + 1)?);
+            let first = parse_slot_argument(command, index)?;
+            let last = parse_slot_argument(command, index + 1)?;
             if first > last {
                 return Err(Reply::err(format_args!(
                     "start slot number {first} is greater than end slot number {last}"

@@ -31,8 +31,8 @@ impl Cluster {
         let lines = lines.into_iter().chain(counted.into_iter().flatten()).chain(more);
         let state: String = lines.map(|(name, value)| format!("cluster_{name}:{value}\r\n")).collect();
         let [sent, received] = self.counts.messages();
-        let (sent, received) =
-            (message_count_info_lines("sent", &sent), message_count_info_lines("received", &received));
+        let sent = message_count_info_lines("sent", &sent);
+        let received = message_count_info_lines("received", &received);
         let bytes =
             if self.has(Change::BusBytesAreCounted) { self.bus_byte_info_lines() } else { String::new() };
         let dropped = self.counts.buffer_limit_exceeded;
@@ -76,7 +76,8 @@ impl Cluster {
     }
 
     pub(super) fn getkeysinslot_command(&self, command: &Command, data: &impl DataView) -> ReplyResult {
-        let (slot, count) = (required_integer(command, 2)?, required_integer(command, 3)?);
+        let slot = required_integer(command, 2)?;
+        let count = required_integer(command, 3)?;
         let invalid = || Reply::err("Invalid slot or number of keys");
         let slot = slot_number(slot).ok_or_else(invalid)?;
         let count = usize::try_from(count).map_err(|_| invalid())?;
@@ -100,7 +101,8 @@ impl Cluster {
             });
             nodes.count().to_string()
         };
-        let (pfail, fail) = (NodeFlags::PFAIL, NodeFlags::FAIL);
+        let pfail = NodeFlags::PFAIL;
+        let fail = NodeFlags::FAIL;
         [
             ("nodes_pfail", count(pfail, fail, false)),
             ("nodes_fail", count(fail, NodeFlags::NONE, false)),

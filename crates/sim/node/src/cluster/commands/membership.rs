@@ -34,7 +34,8 @@ impl Cluster {
         // Redis truncates both ports to 32 bits before it checks their range.
         let legal = |port: i64| u16::try_from(port as i32).ok().filter(|port| *port != 0);
         let (Some(ip), Some(port), Some(cport)) = (ip, legal(port), legal(cport)) else {
-            let (ip, port) = (argument_for_error(command, 2), argument_for_error(command, 3));
+            let ip = argument_for_error(command, 2);
+            let port = argument_for_error(command, 3);
             return Err(Reply::err(format_args!("Invalid node address specified: {ip}:{port}")));
         };
         if let Some(served) = cx.registry.served().filter(|served| !served.may_meet(ip)) {
@@ -170,7 +171,8 @@ impl Cluster {
         host: &mut impl ClusterHost,
         cx: &mut Context<'_>,
     ) {
-        let (me, old_master) = (self.me(), self.my_master());
+        let me = self.me();
+        let old_master = self.my_master();
         self.set_node_as_master(me);
         host.stop_replication(self, cx);
         host.delete_all_keys(cx);

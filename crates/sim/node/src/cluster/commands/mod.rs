@@ -104,7 +104,8 @@ impl Cluster {
         if node == self.me() && self.has(Change::DebugStopsReconnects) {
             return Err(Reply::err("Cannot free cluster link(s) to myself"));
         }
-        let (to, from) = (self.view.peer(node).link(), self.view.inbound_link(node));
+        let to = self.view.peer(node).link();
+        let from = self.view.inbound_link(node);
         let doomed = if command.is(3, "to") {
             [to, None]
         } else if command.is(3, "from") {

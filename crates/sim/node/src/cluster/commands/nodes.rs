@@ -45,7 +45,8 @@ impl Cluster {
         });
         let queue = if self.has(Change::EmptyQueuesHaveASize) { 48 } else { 0 };
         let shown = |(node, link)| {
-            let (links, id) = (&self.links, cx.registry.id(node));
+            let links = &self.links;
+            let id = cx.registry.id(node);
             Some(link_entry(links.get(link)?, links.unsent(link), queue, id.as_bytes()))
         };
         Ok(Reply::Array(links.filter_map(shown).collect()))

@@ -54,7 +54,8 @@ impl Cluster {
             [data.count_keys_in_slot(*slot) as u64, usage.cpu_us, usage.bytes_in, usage.bytes_out]
         };
         let slots: Vec<Slot> = if command.is(2, "slotsrange") && command.len() == 5 {
-            let (first, last) = (parse_slot_argument(command, 3)?, parse_slot_argument(command, 4)?);
+            let first = parse_slot_argument(command, 3)?;
+            let last = parse_slot_argument(command, 4)?;
             if first > last {
                 let text = format!("Start slot number {first} is greater than end slot number {last}");
                 return Err(Reply::err(text));
@@ -89,7 +90,8 @@ impl Cluster {
 
 /// Parses `LIMIT n` and `ASC` or `DESC`, in any order.
 fn parse_list_options(command: &Command) -> Result<ListOptions, Reply> {
-    let (mut options, mut index) = (ListOptions::default(), 4);
+    let mut options = ListOptions::default();
+    let mut index = 4;
     while index < command.len() {
         let is_repeated = if command.is(index, "limit") && index + 1 < command.len() {
             index += 1;

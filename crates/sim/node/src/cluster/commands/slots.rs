@@ -35,7 +35,9 @@ impl Cluster {
                 (Reply::bulk("nodes"), Reply::Array(nodes)),
             ];
             let id = members.first().and_then(|node| self.shards.of(*node));
-            if let Some(id) = id.filter(|_| self.has(Change::ShardsTellTheirIds)) {
+            if let Some(id) = id
+                && self.has(Change::ShardsTellTheirIds)
+            {
                 entry.push((Reply::bulk("id"), Reply::bulk(id.as_bytes())));
             }
             Reply::Map(entry)
@@ -63,7 +65,8 @@ impl Cluster {
     }
 
     fn assigned_slot_ranges(&self) -> Vec<(Slot, Slot, NodeIx)> {
-        let (mut runs, mut next) = (Vec::new(), Slot::new(0));
+        let mut runs = Vec::new();
+        let mut next = Slot::new(0);
         while let Some(first) = next {
             let mut last = first;
             if let Some(owner) = self.slots.owner(first) {
@@ -103,7 +106,9 @@ impl Cluster {
         if preferred != EndpointType::Ip {
             other_names.push((Reply::bulk("ip"), Reply::bulk(self.client_ip(node, cx.registry))));
         }
-        if let Some(hostname) = self.hostname_of(node).filter(|_| preferred != EndpointType::Hostname) {
+        if let Some(hostname) = self.hostname_of(node)
+            && preferred != EndpointType::Hostname
+        {
             other_names.push((Reply::bulk("hostname"), Reply::bulk(hostname)));
         }
         other_names.extend(self.zone_reply(node).map(|zone| (Reply::bulk("availability-zone"), zone)));
@@ -132,7 +137,8 @@ impl Cluster {
 
     fn shards_reply_node(&self, node: NodeIx, data: &impl DataView, cx: &Context<'_>) -> Reply {
         let port = self.client_port(node, cx.registry);
-        let (is_master, offset) = (self.is_master(node), self.offset_of(node, data));
+        let is_master = self.is_master(node);
+        let offset = self.offset_of(node, data);
         let health = if self.view.flags(node).any(NodeFlags::FAIL) {
             "fail"
         } else if !is_master && offset == Offset::ZERO {

@@ -63,7 +63,8 @@ impl FormedLines {
     /// Builds the nodes.conf of a newly formed member. All calls on one `FormedLines` must be for members of the same
     /// cluster.
     pub(crate) fn nodes_conf(&mut self, cluster: &Cluster, registry: &Registry) -> FormedFile {
-        let (view, me) = (&cluster.view, cluster.me());
+        let view = &cluster.view;
+        let me = cluster.me();
         let others = view.order().iter().copied().filter(|subject| *subject != me);
         let place = view.order().iter().position(|subject| *subject == me);
         FormedFile {

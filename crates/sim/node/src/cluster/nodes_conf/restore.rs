@@ -79,7 +79,8 @@ impl Cluster {
 
     /// Applies one line of nodes.conf to the node table (NC-10 … NC-14).
     fn restore_node(&mut self, line: &SavedNode, cx: &mut Context<'_>) {
-        let (node, now) = (self.find_or_add_blank_node(line.id, cx), cx.now_ms);
+        let node = self.find_or_add_blank_node(line.id, cx);
+        let now = cx.now_ms;
         let ip = NodeHost::from_bytes(line.ip.as_bytes());
         let address = NodeAddress { ip, port: line.port, cport: line.cport, pport: 0 };
         self.view.set_address(node, cx.registry.address(address));

@@ -39,7 +39,9 @@ pub(crate) struct SavedLines {
 
 impl LineText {
     fn new(cluster: &Cluster, subject: NodeIx, registry: &Registry) -> LineText {
-        let (view, peer, mut head) = (&cluster.view, cluster.view.peer(subject), String::new());
+        let view = &cluster.view;
+        let peer = cluster.view.peer(subject);
+        let mut head = String::new();
         let line = NodesConfLine { cluster, subject, registry, is_saved: true };
         line.write_head(&mut head).expect("a string takes any text");
         let mut tail = String::new();
@@ -68,7 +70,8 @@ impl LineText {
 
     #[inline(always)]
     fn describes(&self, cluster: &Cluster, node: NodeIx) -> bool {
-        let (view, peer) = (&cluster.view, cluster.view.peer(node));
+        let view = &cluster.view;
+        let peer = cluster.view.peer(node);
         let details = peer.details();
         (self.address, self.flags, self.master) == (view.address(node), view.flags(node), peer.master)
             && self.epoch == cluster.displayed_config_epoch(node)
@@ -96,7 +99,8 @@ impl LineTexts {
 impl SavedLines {
     /// Brings the lines up to date, and returns the nodes whose lines have changed.
     fn update(&mut self, cluster: &Cluster, cx: &mut Context<'_>) -> Vec<NodeIx> {
-        let (view, mut changed) = (&cluster.view, Vec::new());
+        let view = &cluster.view;
+        let mut changed = Vec::new();
         self.lines.resize(view.index_limit(), None);
         for (node, saved) in (0..).map(NodeIx).zip(&mut self.lines) {
             view.get(NodeIx(node.0 + LOOKAHEAD)).into_iter().for_each(|it| prefetch_value(it.details()));
@@ -150,7 +154,8 @@ impl Cluster {
     pub(super) fn config_file(&mut self, cx: &mut Context<'_>) -> ConfigFile {
         let mut saved = std::mem::take(&mut self.saved_lines);
         let changed = saved.update(self, cx);
-        let (me, epochs_line) = (self.me(), self.epochs_line());
+        let me = self.me();
+        let epochs_line = self.epochs_line();
         let own_line = match self.view.flags(me).any(NodeFlags::HANDSHAKE) {
             true => String::new(),
             false => self.nodes_conf_line(me, cx.registry) + "\n",

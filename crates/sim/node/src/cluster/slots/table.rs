@@ -205,7 +205,8 @@ mod tests {
     #[test]
     fn runs_end_where_the_owner_changes_or_the_set_has_a_gap() {
         let range = |first, last| SlotSet::range(Slot::new(first).unwrap(), Slot::new(last).unwrap());
-        let (one, two) = (Some(NodeIx(1)), Some(NodeIx(2)));
+        let one = Some(NodeIx(1));
+        let two = Some(NodeIx(2));
         let mut table = SlotTable::new();
         table.set_owner(&range(0, 99), one);
         assert_eq!(table.set_owner(&range(64, 199), two), BTreeSet::from([NodeIx(1)]));

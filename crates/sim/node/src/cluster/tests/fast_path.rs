@@ -55,7 +55,8 @@ fn body(message: &mut Message) -> &mut Heartbeat {
 
 /// Asserts that a member has the same state, effects and host calls in both networks.
 fn assert_same(fast: &Network, full: &Network, node: NodeIx, case: &dyn std::fmt::Debug) {
-    let (fast, full) = (format!("{:?}", fast[node]), format!("{:?}", full[node]));
+    let fast = format!("{:?}", fast[node]);
+    let full = format!("{:?}", full[node]);
     let same = fast.bytes().zip(full.bytes()).take_while(|(one, other)| one == other).count();
     let around = |text: &str| text[same.saturating_sub(200)..text.len().min(same + 200)].to_owned();
     assert_eq!(around(&fast), around(&full), "{case:?}");
@@ -106,7 +107,8 @@ fn the_fast_path_gives_the_same_result_for_each_single_heartbeat() {
         (MessageKind::Pong, false),
     ];
     for version in all_versions() {
-        let (quiet, mut compared) = (Network::new(version), 0);
+        let quiet = Network::new(version);
+        let mut compared = 0;
         for deviation in 0..DEVIATIONS.len() {
             for (pair, (kind, is_inbound)) in pairs.into_iter().flat_map(|pair| ways.map(|way| (pair, way))) {
                 compared += compare(&quiet, pair, kind, is_inbound, deviation);

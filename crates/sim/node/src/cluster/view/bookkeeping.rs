@@ -29,8 +29,11 @@ impl View {
     }
 
     fn assert_cached_bits(&self, node: NodeIx, registry: &Registry) {
-        let (peer, row, is_me) = (self.peer(node), self.rows[node.index()], node == self.me);
-        let (has_link, has_slots) = (peer.link.is_some(), !peer.slots.is_empty());
+        let peer = self.peer(node);
+        let row = self.rows[node.index()];
+        let is_me = node == self.me;
+        let has_link = peer.link.is_some();
+        let has_slots = !peer.slots.is_empty();
         let is_doubtful = row.flags.any(NodeFlags::PFAIL | NodeFlags::HANDSHAKE | NodeFlags::NOADDR);
         let is_plain = !is_me && !is_doubtful && (has_link || has_slots);
         let is_unsettled = !is_me && (is_doubtful || !has_link);

@@ -38,8 +38,9 @@ impl View {
         gossip: &mut Gossip,
         mentions: &mut Mentions,
     ) -> usize {
-        let (short_entry, mut mention, mut taken) =
-            (self.pulses.compact_gossip_entries(), mentions.adder(self.pulses.len()), 0);
+        let short_entry = self.pulses.compact_gossip_entries();
+        let mut mention = mentions.adder(self.pulses.len());
+        let mut taken = 0;
         let entries = drawn.iter().map_while(|&node| {
             let entry = short_entry(NodeIx(node))?;
             taken += 1;

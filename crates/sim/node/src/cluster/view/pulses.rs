@@ -176,7 +176,8 @@ impl Pulses {
         latest: i64,
         unheard: Option<NodeIx>,
     ) {
-        let (origin, pulses) = (i64::from(self.origin.pong), &mut self.pulses[..]);
+        let origin = i64::from(self.origin.pong);
+        let pulses = &mut self.pulses[..];
         entries.take_short(|entry| {
             let Some(pulse) = pulses.get_mut(entry.node().index()) else { return false };
             let told = shifted(i64::from(entry.times() & !PENDING));
@@ -210,7 +211,8 @@ impl Pulses {
         }
         self.oldest = self.oldest.min(time);
         self.exact[node.index()] = time;
-        let (before, second) = (self.pulses[node.index()], time / 1000 - i64::from(self.origin.pong));
+        let before = self.pulses[node.index()];
+        let second = time / 1000 - i64::from(self.origin.pong);
         match before {
             Pulse::WATCHED => {}
             _ if (FIRST..=LAST).contains(&second) => {
@@ -323,7 +325,8 @@ impl Pulses {
         let later = (before - self.second_to_unix_ms(0) + 999).clamp(FIRST * 1000, (LAST + 1) * 1000) / 1000;
         let limit = u16::from(PENDING) + 2 * later as u16;
         let (chunks, rest) = self.pulses.as_chunks::<CHUNK>();
-        let (mut least, mut oldest) = (u8::MAX, i64::MAX);
+        let mut least = u8::MAX;
+        let mut oldest = i64::MAX;
         for (index, chunk) in chunks.iter().enumerate() {
             // The fold has no branches, so the compiler checks the whole chunk with vector instructions.
             let rank = chunk.iter().fold(u8::MAX, |least, pulse| least.min(pulse.rank()));
@@ -344,7 +347,8 @@ impl Pulses {
         found.extend((self.len() - rest.len()..self.len()).map(|index| NodeIx(index as u32)));
         let mut kept = 0;
         for index in 0..found.len() {
-            let (node, pulse) = (found[index], self.pulses[found[index].index()]);
+            let node = found[index];
+            let pulse = self.pulses[found[index].index()];
             if node != me && pulse != Pulse::UNKNOWN {
                 let time = self.time(node);
                 (oldest, found[kept]) = (oldest.min(time), node);

@@ -112,8 +112,8 @@ impl Reports {
     /// Removes the reports about a node from before this time.
     #[inline]
     pub(super) fn expire(&mut self, subject: NodeIx, before_ms: i64) {
-        if let Some(column) =
-            self.column(subject).filter(|_| self.subjects[subject.index()].oldest_ms < before_ms)
+        if let Some(column) = self.column(subject)
+            && self.subjects[subject.index()].oldest_ms < before_ms
         {
             self.subjects[subject.index()].oldest_ms = self.remove_oldest(subject, column, before_ms);
         }
@@ -183,7 +183,8 @@ impl Reports {
     #[cold]
     fn widen_row(&mut self, reporter: NodeIx) {
         self.rows.resize(self.rows.len().max(reporter.index() + 1), Vec::new());
-        let (row, columns) = (&mut self.rows[reporter.index()], self.by_age.len());
+        let row = &mut self.rows[reporter.index()];
+        let columns = self.by_age.len();
         // Doubling would waste gigabytes.
         let width = columns + columns / 8;
         row.reserve_exact(width - row.len());

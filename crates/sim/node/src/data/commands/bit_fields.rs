@@ -96,7 +96,8 @@ impl FieldType {
     fn put(self, string: &mut StringValue, offset: usize, number: i128) {
         let mut bytes = string[offset / 8..(offset + self.bits as usize).div_ceil(8)].to_vec();
         for place in 0..self.bits as usize {
-            let (at, bit) = (offset % 8 + place, (number >> (self.bits as usize - 1 - place)) as u8 & 1);
+            let at = offset % 8 + place;
+            let bit = (number >> (self.bits as usize - 1 - place)) as u8 & 1;
             let mask = 1 << (7 - at % 8);
             bytes[at >> 3] = bytes[at >> 3] & !mask | if bit == 1 { mask } else { 0 };
         }
@@ -109,7 +110,9 @@ fn parse_operations(
     reads_only: bool,
     longest: usize,
 ) -> Result<Vec<FieldOperation>, Reply> {
-    let (mut operations, mut overflow, mut index) = (Vec::new(), Overflow::Wrap, 2);
+    let mut operations = Vec::new();
+    let mut overflow = Overflow::Wrap;
+    let mut index = 2;
     while index < command.len() {
         let behind = command.len() - index - 1;
         if command.is(index, "overflow") && behind >= 1 {
@@ -122,7 +125,8 @@ fn parse_operations(
             index += 2;
             continue;
         }
-        let (is_get, is_set) = (command.is(index, "get"), command.is(index, "set"));
+        let is_get = command.is(index, "get");
+        let is_set = command.is(index, "set");
         let words = if is_get { 2 } else { 3 };
         if !is_get && !is_set && !command.is(index, "incrby") || behind < words {
             return Err(syntax_error());
@@ -166,7 +170,8 @@ fn run_bitfield_operations(
         return Ok(Reply::Array(apply(operations, &mut cx.string_at(key)?.unwrap_or_default(), false).0));
     };
     let is_longer = cx.string_at(key)?.is_none_or(|old| old.len() < needed);
-    let (mut replies, mut changes) = (Vec::new(), 0);
+    let mut replies = Vec::new();
+    let mut changes = 0;
     cx.keyspace.edit_string(key, &mut |string| {
         if is_longer {
             string.write(needed, &[]);
@@ -183,7 +188,8 @@ fn run_bitfield_operations(
 
 /// Returns the replies and the number of changes. In a string that has just grown, every write is a change.
 fn apply(operations: &[FieldOperation], string: &mut StringValue, is_longer: bool) -> (Vec<Reply>, usize) {
-    let (mut replies, mut changes) = (Vec::new(), 0);
+    let mut replies = Vec::new();
+    let mut changes = 0;
     for FieldOperation { kind, offset, overflow, action } in operations {
         let before = kind.get(string, *offset);
         let (wanted, tells_old) = match action {

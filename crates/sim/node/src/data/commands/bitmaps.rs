@@ -33,15 +33,18 @@ impl BitRange {
         if start < 0 && end < 0 && start > end {
             return None;
         }
-        let (start, end) = (place(start), place(end).min(total - 1));
+        let start = place(start);
+        let end = place(end).min(total - 1);
         (start <= end)
             .then(|| BitRange { first: (start * unit) as usize, last: (end * unit + unit - 1) as usize })
     }
 
     /// The bytes of the range with their indexes; bits outside the range are masked to zero.
     fn bytes(&self, bytes: &[u8]) -> impl Iterator<Item = (usize, u8)> {
-        let (first, last) = (self.first >> 3, self.last >> 3);
-        let (head, tail) = (0xff >> (self.first % 8), 0xff_u8 << (7 - self.last % 8));
+        let first = self.first >> 3;
+        let last = self.last >> 3;
+        let head = 0xff >> (self.first % 8);
+        let tail = 0xff_u8 << (7 - self.last % 8);
         let mask =
             move |index| if index == first { head } else { 0xff } & if index == last { tail } else { 0xff };
         bytes[first..=last]
@@ -93,7 +96,8 @@ fn parse_operator(command: &Command, has_more: bool) -> Result<BitOperator, Repl
     fn union(bytes: &[u8]) -> u8 {
         bytes.iter().fold(0, |all, byte| all | byte)
     }
-    let (name, has_one_source) = (text(command, 1).to_ascii_uppercase(), command.len() == 4);
+    let name = text(command, 1).to_ascii_uppercase();
+    let has_one_source = command.len() == 4;
     Ok(match &*name {
         "AND" => |first, others| others.iter().fold(first, |all, byte| all & byte),
         "OR" => |first, others| first | union(others),
@@ -203,7 +207,8 @@ pub(crate) fn bitop(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
         sources.push(cx.string_at(key)?.unwrap_or_default());
     }
     cx.end_reading_sources();
-    let (key, len) = (word(command, 2), sources.iter().map(|bytes| bytes.len()).max().unwrap_or(0));
+    let key = word(command, 2);
+    let len = sources.iter().map(|bytes| bytes.len()).max().unwrap_or(0);
     if len == 0 {
         let was_there = cx.keyspace.remove(key).is_some();
         cx.add_dirty(usize::from(was_there));

@@ -127,7 +127,8 @@ pub(crate) fn pexpireat(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResu
 }
 
 fn expire(cx: &mut KeyContext<'_>, command: &Command, expiry: Expiry) -> ReplyResult {
-    let (key, conditions) = (word(command, 1), Conditions::parse(command, 3..command.len())?);
+    let key = word(command, 1);
+    let conditions = Conditions::parse(command, 3..command.len())?;
     let number = required_integer(command, expiry.index)?;
     let until = expiry.to_unix_ms(number, cx.clock.key_ms()).ok_or_else(|| invalid_expire_time(command))?;
     let Some(entry) = cx.look_up(key) else { return Ok(Reply::Integer(0)) };

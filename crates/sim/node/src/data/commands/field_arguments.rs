@@ -35,8 +35,8 @@ pub(super) fn parse_field_expiry(
     now_ms: i64,
     version: Model,
 ) -> Result<i64, Reply> {
-    let (number, is_redis) =
-        (required_integer(command, expiry.index)?, !version.has(Change::OwnFieldTtlSyntax));
+    let number = required_integer(command, expiry.index)?;
+    let is_redis = !version.has(Change::OwnFieldTtlSyntax);
     if number < 0 && is_redis {
         return Err(Reply::err("invalid expire time, must be >= 0"));
     }
@@ -114,7 +114,9 @@ pub(super) fn parse_conditions_and_fields(
             parse_trailing_fields(command, keyword, NOT_POSITIVE)?,
         ));
     }
-    let (mut index, mut fields, mut conditions) = (3, None, Vec::new());
+    let mut index = 3;
+    let mut fields = None;
+    let mut conditions = Vec::new();
     while index < command.len() {
         if argument_is_one_of(command, index, &CONDITIONS) {
             conditions.push(index);
@@ -204,7 +206,9 @@ impl FieldAccess {
         let (name, flag, width) = self.grammar();
         let only_one =
             |options: &str| Reply::err(format_args!("Only one of {options} arguments can be specified"));
-        let (mut index, mut fields, mut options) = (2, None, FieldOptions::default());
+        let mut index = 2;
+        let mut fields = None;
+        let mut options = FieldOptions::default();
         while index < command.len() {
             if command.is(index, "fields") {
                 match () {

@@ -63,7 +63,8 @@ pub(crate) fn hpexpireat(cx: &mut KeyContext<'_>, command: &Command) -> ReplyRes
 }
 
 fn expire_fields(cx: &mut KeyContext<'_>, command: &Command, expiry: Expiry) -> ReplyResult {
-    let (key, version) = (word(command, 1), cx.behaviour.version);
+    let key = word(command, 1);
+    let version = cx.behaviour.version;
     let time = parse_field_expiry(command, expiry, cx.clock.key_ms(), version);
     let rest = parse_conditions_and_fields(command, version);
     let parsed = if version.has(Change::OwnFieldTtlSyntax) {
@@ -77,11 +78,10 @@ fn expire_fields(cx: &mut KeyContext<'_>, command: &Command, expiry: Expiry) -> 
     }
     convert_for_field_ttls(cx, key);
     // Redis lets HEXPIRE revive a field that has expired but is not deleted yet.
-    let (now_ms, is_over) = (
-        if version.has(Change::ExpiredFieldsAreHidden) { cx.expiry_now_ms } else { i64::MIN },
-        cx.expires_immediately(at_ms),
-    );
-    let (mut replies, mut changed) = (Vec::new(), Vec::new());
+    let now_ms = if version.has(Change::ExpiredFieldsAreHidden) { cx.expiry_now_ms } else { i64::MIN };
+    let is_over = cx.expires_immediately(at_ms);
+    let mut replies = Vec::new();
+    let mut changed = Vec::new();
     let event = if is_over { event_for_past_expiry(cx) } else { "hexpire" };
     cx.keyspace.edit_fields(key, &[event], |hash| {
         for field in words(command, &fields) {
@@ -103,7 +103,8 @@ fn expire_fields(cx: &mut KeyContext<'_>, command: &Command, expiry: Expiry) -> 
         changed.len()
     });
     cx.add_dirty(changed.len());
-    let (time, mut all) = (at_ms.to_string(), command.words().collect::<Vec<_>>());
+    let time = at_ms.to_string();
+    let mut all = command.words().collect::<Vec<_>>();
     (all[0], all[2]) = (b"HPEXPIREAT", time.as_bytes());
     cx.propagate_as_many(match () {
         () if is_over => hdel_commands(cx, key, &changed),
@@ -114,7 +115,8 @@ fn expire_fields(cx: &mut KeyContext<'_>, command: &Command, expiry: Expiry) -> 
 }
 
 pub(crate) fn httl(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
-    let (now_ms, rounding) = (cx.clock.key_ms(), ttl_rounding_offset_ms(cx));
+    let now_ms = cx.clock.key_ms();
+    let rounding = ttl_rounding_offset_ms(cx);
     field_expiry_reply(cx, command, |at_ms| ((at_ms - now_ms).max(0) + rounding) / 1000)
 }
 
@@ -138,7 +140,8 @@ fn ttl_rounding_offset_ms(cx: &KeyContext<'_>) -> i64 {
 }
 
 fn field_expiry_reply(cx: &mut KeyContext<'_>, command: &Command, form: impl Fn(i64) -> i64) -> ReplyResult {
-    let (key, now_ms) = (word(command, 1), cx.expiry_now_ms);
+    let key = word(command, 1);
+    let now_ms = cx.expiry_now_ms;
     let (fields, exists) =
         check_arguments_and_key_type(cx, key, parse_fields(command, cx.behaviour.version, true))?;
     let hash = cx.keyspace.hash(key).filter(|_| exists);
@@ -149,7 +152,8 @@ fn field_expiry_reply(cx: &mut KeyContext<'_>, command: &Command, form: impl Fn(
 }
 
 pub(crate) fn hpersist(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
-    let (key, now_ms) = (word(command, 1), cx.expiry_now_ms);
+    let key = word(command, 1);
+    let now_ms = cx.expiry_now_ms;
     let (fields, exists) =
         check_arguments_and_key_type(cx, key, parse_fields(command, cx.behaviour.version, false))?;
     if !exists {
@@ -184,7 +188,8 @@ pub(crate) fn hgetdel(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult
 }
 
 pub(crate) fn hgetex(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
-    let (key, version) = (word(command, 1), cx.behaviour.version);
+    let key = word(command, 1);
+    let version = cx.behaviour.version;
     let parsed = FieldAccess::Get.read(command, cx.clock.key_ms(), version);
     if version.has(Change::OwnFieldTtlPropagation) {
         // In Valkey the lookup counts as a keyspace hit or miss.
@@ -192,8 +197,8 @@ pub(crate) fn hgetex(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult 
     }
     let ((options, fields), exists) = check_arguments_and_key_type(cx, key, parsed)?;
     cx.end_reading_sources();
-    let (at_ms, named) =
-        (parse_optional_expiry(cx, command, &options)?, words(command, &fields).collect::<Vec<_>>());
+    let at_ms = parse_optional_expiry(cx, command, &options)?;
+    let named = words(command, &fields).collect::<Vec<_>>();
     if exists && (at_ms.is_some() || options.persists_or_keeps) {
         convert_for_field_ttls(cx, key);
     }
@@ -228,7 +233,9 @@ fn read_then_edit_fields<'a>(
     event: &'static str,
     change: impl Fn(&mut HashValue, &[u8]) -> bool,
 ) -> (Reply, Vec<&'a [u8]>) {
-    let (now_ms, mut values, mut changed) = (cx.expiry_now_ms, vec![Reply::Null; fields.len()], Vec::new());
+    let now_ms = cx.expiry_now_ms;
+    let mut values = vec![Reply::Null; fields.len()];
+    let mut changed = Vec::new();
     if exists {
         drop_expired_fields(cx, key, &filter_expired_fields(cx, key, fields.iter().copied()));
         cx.keyspace.edit_fields(key, &[event], |hash| {
@@ -245,7 +252,9 @@ fn read_then_edit_fields<'a>(
 }
 
 pub(crate) fn hsetex(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
-    let (key, version, limits) = (word(command, 1), cx.behaviour.version, hash_limits(cx.settings));
+    let key = word(command, 1);
+    let version = cx.behaviour.version;
+    let limits = hash_limits(cx.settings);
     let (options, pairs) = FieldAccess::Set.read(command, cx.clock.key_ms(), cx.behaviour.version)?;
     let exists = cx.collection::<HashValue>(key)?.is_some();
     if options.key_exists == Some(!exists) {
@@ -307,7 +316,8 @@ fn meets_fxx_fnx_condition(
         return !wanted;
     }
     drop_expired_fields(cx, key, &filter_expired_fields(cx, key, fields.iter().copied()));
-    let (hash, now_ms) = (cx.keyspace.hash(key), cx.expiry_now_ms);
+    let hash = cx.keyspace.hash(key);
+    let now_ms = cx.expiry_now_ms;
     fields.iter().all(|field| hash.is_some_and(|hash| hash.get_live(field, now_ms).is_some()) == wanted)
 }
 

@@ -103,8 +103,8 @@ fn parse_radius(command: &Command, index: usize) -> Result<(Shape, f64), Reply> 
 }
 
 fn parse_box(command: &Command, index: usize) -> Result<(Shape, f64), Reply> {
-    let (width, height) =
-        (parse_length(command, index, "width")?, parse_length(command, index + 1, "height")?);
+    let width = parse_length(command, index, "width")?;
+    let height = parse_length(command, index + 1, "height")?;
     if width < 0.0 || height < 0.0 {
         return Err(Reply::err("height or width cannot be negative"));
     }
@@ -176,7 +176,8 @@ fn run_geo_search(
 
 /// Stores the search result as a sorted set. The scores are distances in `unit` if given, otherwise geohashes.
 fn store_geo_result(cx: &mut KeyContext<'_>, key: &[u8], found: &[Found], unit: Option<f64>) -> Reply {
-    let (mut result, limits) = (SortedSetValue::default(), sorted_set_limits(cx.settings));
+    let mut result = SortedSetValue::default();
+    let limits = sorted_set_limits(cx.settings);
     for Found { member, score, meters } in found {
         result.set(member, unit.map_or(*score, |unit| meters / unit), limits);
     }
@@ -205,7 +206,9 @@ fn parse_search_options(
             None => Err(Reply::err("could not decode requested zset member")),
         },
     };
-    let (mut middle, mut shape, mut index) = (None, None, source + 1);
+    let mut middle = None;
+    let mut shape = None;
+    let mut index = source + 1;
     match form {
         Form::Point => {
             (middle, shape, index) =
@@ -222,7 +225,8 @@ fn parse_search_options(
     }
     let is_search = form == Form::Search;
     let mut options = SearchOptions::new((is_search && stores).then(|| word(command, 1).into()));
-    let (mut has_middle, mut has_shape) = (!is_search, !is_search);
+    let mut has_middle = !is_search;
+    let mut has_shape = !is_search;
     while index < command.len() {
         let behind = command.len() - index - 1;
         if options.parse_flag_option(command, index) {
@@ -438,7 +442,8 @@ mod tests {
     #[test]
     fn a_member_at_longitude_180_is_only_found_from_there() {
         let edge = Coordinates { longitude: 180.0, latitude: 0.0 };
-        let (set, circle) = (set_of([edge]), Shape::Circle { radius: 1e5 });
+        let set = set_of([edge]);
+        let circle = Shape::Circle { radius: 1e5 };
         assert_eq!(Coordinates::of_score(edge.score()).longitude, 180.0);
         assert_eq!(scores_found(&set, edge, &circle), [edge.score()]);
         assert_eq!(scores_found(&set, Coordinates { longitude: 179.9, ..edge }, &circle), [0.0; 0]);

@@ -178,7 +178,8 @@ impl Cell {
                 .product()
         };
         let steps = (1..=STEPS).rev().find(|steps| count(*steps) <= MAX_CELLS).unwrap_or(0);
-        let ([west, east], [south, north]) = (in_grid(columns, steps), in_grid(rows, steps));
+        let [west, east] = in_grid(columns, steps);
+        let [south, north] = in_grid(rows, steps);
         let mut cells = vec![Cell::containing(middle, steps)];
         for column in (west..=east).map(|column| column.rem_euclid(1 << steps) as u32) {
             cells.extend((south..=north).map(|row| Cell { column, row: row as u32, steps }));

@@ -30,7 +30,8 @@ pub(crate) fn hmset(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
 
 /// Sets the fields of HSET or HMSET; returns how many of them are new.
 fn set_fields(cx: &mut KeyContext<'_>, command: &Command) -> Result<i64, Reply> {
-    let (key, limits) = (word(command, 1), hash_limits(cx.settings));
+    let key = word(command, 1);
+    let limits = hash_limits(cx.settings);
     let mut created = 0;
     if cx.collection::<HashValue>(key)?.is_some_and(HashValue::supports_field_ttls) {
         created +=
@@ -48,7 +49,8 @@ fn set_fields(cx: &mut KeyContext<'_>, command: &Command) -> Result<i64, Reply> 
 /// Sets one field and keeps its TTL, unless it has expired. Returns whether the hash had fields with a TTL, and this
 /// field's expiry time.
 fn set_field(cx: &mut KeyContext<'_>, key: &[u8], field: &[u8], value: &[u8]) -> (bool, Option<i64>) {
-    let (limits, now_ms) = (hash_limits(cx.settings), cx.expiry_now_ms);
+    let limits = hash_limits(cx.settings);
+    let now_ms = cx.expiry_now_ms;
     notify_overwritten_expired_fields(cx, key, std::iter::once(field));
     let mut times = (false, None);
     cx.edit(key, |hash: &mut HashValue| {
@@ -78,7 +80,9 @@ fn propagate_as_field_write(
 }
 
 pub(crate) fn hsetnx(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
-    let (key, field, value) = (word(command, 1), word(command, 2), word(command, 3));
+    let key = word(command, 1);
+    let field = word(command, 2);
+    let value = word(command, 3);
     if read_field_value(cx, command)?.is_some() {
         return Ok(Reply::Integer(0));
     }
@@ -91,7 +95,9 @@ pub(crate) fn hsetnx(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult 
 
 /// Reads the field that the command names; `None` if it is missing or has expired.
 fn read_field_value(cx: &mut KeyContext<'_>, command: &Command) -> Result<Option<Bytes>, Reply> {
-    let (key, field, now_ms) = (word(command, 1), word(command, 2), cx.expiry_now_ms);
+    let key = word(command, 1);
+    let field = word(command, 2);
+    let now_ms = cx.expiry_now_ms;
     let Some(hash) = cx.collection::<HashValue>(key)? else { return Ok(None) };
     if hash.is_expired(field, now_ms) {
         drop_expired_fields(cx, key, &[field.into()]);
@@ -113,7 +119,9 @@ pub(crate) fn hstrlen(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult
 }
 
 pub(crate) fn hmget(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
-    let (key, fields, now_ms) = (word(command, 1), || command.words().skip(2), cx.expiry_now_ms);
+    let key = word(command, 1);
+    let fields = || command.words().skip(2);
+    let now_ms = cx.expiry_now_ms;
     let hash = cx.collection::<HashValue>(key)?;
     let value = |field| hash.and_then(|hash| hash.get_live(field, now_ms)).map_or(Reply::Null, Reply::bulk);
     let values = fields().map(value).collect();
@@ -174,7 +182,9 @@ pub(crate) fn hincrby(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult
     };
     let overflow = || Reply::err("increment or decrement would overflow");
     let new = old.checked_add(amount).ok_or_else(overflow)?;
-    let (key, field, digits) = (word(command, 1), word(command, 2), new.to_string());
+    let key = word(command, 1);
+    let field = word(command, 2);
+    let digits = new.to_string();
     let (has_times, at_ms) = set_field(cx, key, field, digits.as_bytes());
     if has_times && cx.behaviour.has(Change::OwnFieldTtlPropagation) {
         propagate_as_field_write(cx, key, field, digits.as_bytes(), at_ms);
@@ -194,7 +204,8 @@ pub(crate) fn hincrbyfloat(cx: &mut KeyContext<'_>, command: &Command) -> ReplyR
     };
     let old = LongDouble::parse(&old).ok_or_else(|| Reply::err("hash value is not a float"))?;
     let new = old.plus(amount).ok_or_else(|| Reply::err("increment would produce NaN or Infinity"))?.text();
-    let (key, field) = (word(command, 1), word(command, 2));
+    let key = word(command, 1);
+    let field = word(command, 2);
     let (_, at_ms) = set_field(cx, key, field, new.as_bytes());
     if cx.behaviour.has(Change::FloatIncrementKeepsTtl) {
         cx.propagate_as(&[b"HSETEX", key, b"KEEPTTL", b"FIELDS", b"1", field, new.as_bytes()]);
@@ -205,7 +216,8 @@ pub(crate) fn hincrbyfloat(cx: &mut KeyContext<'_>, command: &Command) -> ReplyR
 }
 
 pub(crate) fn hrandfield(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
-    let (key, now_ms) = (word(command, 1), cx.expiry_now_ms);
+    let key = word(command, 1);
+    let now_ms = cx.expiry_now_ms;
     let expired = |hash: &HashValue| hash.expired(now_ms).cloned().collect::<Vec<_>>();
     if cx.behaviour.has(Change::FieldsExpire) && cx.live_entry(key).is_some() {
         drop_expired_fields(cx, key, &cx.keyspace.hash(key).map(expired).unwrap_or_default());

@@ -227,7 +227,8 @@ fn tau(x: f64) -> f64 {
 fn encode_dense(values: &[u8]) -> Vec<u8> {
     let mut bytes = vec![0; COUNT * 6 / 8];
     for (index, value) in values.iter().enumerate() {
-        let (byte, shift) = (index * 6 / 8, index * 6 % 8);
+        let byte = index * 6 / 8;
+        let shift = index * 6 % 8;
         bytes[byte] |= value << shift;
         if shift > 2 {
             bytes[byte + 1] |= value >> (8 - shift);
@@ -241,7 +242,8 @@ fn read_dense(bytes: &[u8]) -> Vec<u8> {
 }
 
 fn dense_register(bytes: &[u8], index: usize) -> u8 {
-    let (byte, shift) = (index * 6 / 8, index * 6 % 8);
+    let byte = index * 6 / 8;
+    let shift = index * 6 % 8;
     let next = bytes.get(byte + 1).copied().unwrap_or(0);
     ((u16::from(next) << 8 | u16::from(bytes[byte])) >> shift) as u8 & 0x3f
 }
@@ -273,7 +275,8 @@ fn expand(runs: &[Run]) -> Vec<u8> {
 }
 
 fn read_runs(mut bytes: &[u8]) -> Result<Vec<Run>, BadRegisters> {
-    let (mut runs, mut left) = (Vec::with_capacity(bytes.len().min(COUNT) + 2), COUNT);
+    let mut runs = Vec::with_capacity(bytes.len().min(COUNT) + 2);
+    let mut left = COUNT;
     while let [first, rest @ ..] = bytes {
         bytes = rest;
         let (value, len) = match first >> 6 {
@@ -301,7 +304,8 @@ mod tests {
         assert_eq!(few.count(), 0);
         let added = (0..1000).filter(|number: &u32| few.add(number.to_string().as_bytes())).count();
         assert!(added > 900, "{added}");
-        let (sparse, wide) = (few.write(3000), few.clone().write(0));
+        let sparse = few.write(3000);
+        let wide = few.clone().write(0);
         assert_eq!(wide.len(), DENSE_LEN);
         for bytes in [&sparse, &wide] {
             let read = Registers::read(bytes).expect("it was just written");

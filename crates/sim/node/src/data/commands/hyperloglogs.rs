@@ -30,8 +30,10 @@ fn store_hyperloglog(cx: &mut KeyContext<'_>, key: &[u8], mut registers: Registe
 }
 
 pub(crate) fn pfadd(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
-    let (key, elements) = (word(command, 1), command.words().skip(2).collect::<Vec<_>>());
-    let (known, longest) = (cx.string_at(key)?, longest_sparse(cx));
+    let key = word(command, 1);
+    let elements = command.words().skip(2).collect::<Vec<_>>();
+    let known = cx.string_at(key)?;
+    let longest = longest_sparse(cx);
     let addition =
         known.as_ref().map_or(Ok(Addition::Decode), |bytes| plan_addition(bytes, &elements, longest));
     let mut changes = usize::from(known.is_none());
@@ -98,7 +100,8 @@ pub(crate) fn pfmerge(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult
 /// PFSELFTEST: at each power of ten both encodings must give the same estimate, and that must be within five
 /// standard errors (4 %). A real server counts to ten million, which would stall a simulation for seconds.
 pub(crate) fn self_test() -> ReplyResult {
-    let (mut registers, mut added) = (Registers::default(), 0_u64);
+    let mut registers = Registers::default();
+    let mut added = 0_u64;
     for count in [1, 10, 100, 1_000, 10_000, 100_000] {
         (added..count).for_each(|element| _ = registers.add(&element.to_le_bytes()));
         added = count;

@@ -57,7 +57,8 @@ pub(crate) fn renamenx(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResul
 
 /// Renames a key; returns whether the command succeeded. Renaming a key to its own name changes nothing.
 fn rename(cx: &mut KeyContext<'_>, command: &Command, replaces: bool) -> Result<bool, Reply> {
-    let (old, new) = (word(command, 1), word(command, 2));
+    let old = word(command, 1);
+    let new = word(command, 2);
     cx.look_up(old).ok_or_else(|| Reply::err("no such key"))?;
     if old == new {
         return Ok(replaces);
@@ -76,7 +77,9 @@ fn rename(cx: &mut KeyContext<'_>, command: &Command, replaces: bool) -> Result<
 
 /// `COPY source destination [DB number] [REPLACE]`
 pub(crate) fn copy(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
-    let (mut replaces, mut target, mut index) = (false, cx.keyspace.id(), 3);
+    let mut replaces = false;
+    let mut target = cx.keyspace.id();
+    let mut index = 3;
     while index < command.len() {
         if command.is(index, "replace") {
             replaces = true;
@@ -93,7 +96,8 @@ pub(crate) fn copy(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
     if elsewhere && !can_have_databases(cx.settings, cx.behaviour.version) {
         return Err(Reply::err("Copying to another database is not allowed in cluster mode"));
     }
-    let (source, destination) = (word(command, 1), word(command, 2));
+    let source = word(command, 1);
+    let destination = word(command, 2);
     if source == destination && !elsewhere {
         return Err(Reply::err("source and destination objects are the same"));
     }
@@ -127,7 +131,8 @@ pub(crate) fn move_command(cx: &mut KeyContext<'_>, command: &Command) -> ReplyR
     }
     let target = DatabaseId::among(required_int(command, 2)?, database_count(cx.settings, cx.behaviour))
         .ok_or_else(|| Reply::err("DB index is out of range"))?;
-    let (source, key) = (cx.keyspace.id(), word(command, 1));
+    let source = cx.keyspace.id();
+    let key = word(command, 1);
     if target == source {
         return Err(Reply::err("source and destination objects are the same"));
     }
@@ -149,7 +154,8 @@ fn put_into_database(
     replaces: bool,
     fetch: &dyn Fn(&mut KeyContext<'_>) -> Option<KeyEntry>,
 ) -> bool {
-    let (source, form) = (cx.keyspace.id(), cx.keyspace.string_form(key));
+    let source = cx.keyspace.id();
+    let form = cx.keyspace.string_form(key);
     cx.select(target);
     let is_free = cx.look_up(name).is_none() || replaces;
     cx.select(source);

@@ -24,9 +24,15 @@ pub(crate) fn lcs(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
             .map_err(|_| Reply::err("The specified keys must contain string values"))
     };
     // Both keys are looked up before either is refused, so a missing key always counts as a miss.
-    let (one, other) = (text(cx, 1), text(cx, 2));
-    let (one, other) = (one?, other?);
-    let (mut tells_len, mut tells_places, mut least, mut with_len, mut index) = (false, false, 0, false, 3);
+    let one = text(cx, 1);
+    let other = text(cx, 2);
+    let one = one?;
+    let other = other?;
+    let mut tells_len = false;
+    let mut tells_places = false;
+    let mut least = 0;
+    let mut with_len = false;
+    let mut index = 3;
     while index < command.len() {
         match () {
             () if command.is(index, "len") => tells_len = true,
@@ -83,7 +89,9 @@ fn find_matching_runs(one: &[u8], other: &[u8]) -> Vec<Match> {
             };
         }
     }
-    let (mut row, mut column, mut found) = (one.len(), other.len(), Vec::<Match>::new());
+    let mut row = one.len();
+    let mut column = other.len();
+    let mut found = Vec::<Match>::new();
     while row > 0 && column > 0 {
         let at = row * width + column;
         if one[row - 1] == other[column - 1] {

@@ -89,7 +89,9 @@ pub(crate) fn linsert(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult
         (_, true) => 1,
         _ => return Err(syntax_error()),
     };
-    let (key, pivot, element) = (word(command, 1), word(command, 3), word(command, 4));
+    let key = word(command, 1);
+    let pivot = word(command, 3);
+    let element = word(command, 4);
     let Some(items) = cx.collection::<ListValue>(key)? else {
         return Ok(Reply::Integer(0));
     };
@@ -123,7 +125,8 @@ pub(crate) fn lset(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
 /// LREM: removes `count` matching elements from the head, from the tail if `count` is negative, or all if it is 0.
 pub(crate) fn lrem(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
     let count = required_integer(command, 2)?;
-    let (key, element) = (word(command, 1), word(command, 3));
+    let key = word(command, 1);
+    let element = word(command, 3);
     if cx.collection::<ListValue>(key)?.is_none() {
         return Ok(Reply::Integer(0));
     }
@@ -135,10 +138,12 @@ pub(crate) fn lrem(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
 
 /// LTRIM: keeps only the elements in the given range.
 pub(crate) fn ltrim(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
-    let (start, end) = (required_integer(command, 2)?, required_integer(command, 3)?);
+    let start = required_integer(command, 2)?;
+    let end = required_integer(command, 3)?;
     let key = word(command, 1);
     let Some(items) = cx.collection::<ListValue>(key)? else { return Ok(Reply::ok()) };
-    let (len, kept) = (items.len(), resolve_index_range(start, end, items.len()));
+    let len = items.len();
+    let kept = resolve_index_range(start, end, items.len());
     cx.edit(key, |list: &mut ListValue| {
         (kept.end..len).for_each(|_| _ = list.pop(Side::Right));
         (0..kept.start.min(kept.end)).for_each(|_| _ = list.pop(Side::Left));
@@ -155,13 +160,15 @@ pub(crate) fn rpoplpush(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResu
 }
 
 pub(crate) fn lmove(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
-    let (from, to) = (parse_left_or_right(command, 3)?, parse_left_or_right(command, 4)?);
+    let from = parse_left_or_right(command, 3)?;
+    let to = parse_left_or_right(command, 4)?;
     move_element(cx, command, from, to)
 }
 
 /// Moves an element from the first list to the second, which may be the same.
 fn move_element(cx: &mut KeyContext<'_>, command: &Command, from: Side, to: Side) -> ReplyResult {
-    let (source, destination) = (word(command, 1), word(command, 2));
+    let source = word(command, 1);
+    let destination = word(command, 2);
     let Some(items) = cx.collection::<ListValue>(source)? else { return Ok(Reply::Null) };
     let end = if from == Side::Left { items.front() } else { items.back() };
     let element = Bytes::clone(end.expect("no list is empty"));

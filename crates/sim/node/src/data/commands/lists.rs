@@ -49,7 +49,8 @@ fn pop_with_count(cx: &mut KeyContext<'_>, command: &Command, name: &str, side: 
     if command.len() > 3 {
         return Err(wrong_arity(name));
     }
-    let (key, wanted) = (word(command, 1), count(command, 2)?);
+    let key = word(command, 1);
+    let wanted = count(command, 2)?;
     if cx.collection::<ListValue>(key)?.is_none() {
         return Ok(if wanted.is_some() { Reply::NullArray } else { Reply::Null });
     }
@@ -73,7 +74,8 @@ pub(crate) fn llen(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
 }
 
 pub(crate) fn lrange(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
-    let (start, end) = (required_integer(command, 2)?, required_integer(command, 3)?);
+    let start = required_integer(command, 2)?;
+    let end = required_integer(command, 3)?;
     let Some(items) = cx.collection::<ListValue>(word(command, 1))? else {
         return Ok(Reply::Array(Vec::new()));
     };
@@ -92,6 +94,7 @@ pub(crate) fn lindex(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult 
 pub(crate) fn resolve_index_range(start: i64, end: i64, len: usize) -> std::ops::Range<usize> {
     let len = len as i64;
     let place = |index: i64| if index < 0 { len.saturating_add(index) } else { index };
-    let (start, end) = (place(start).max(0), place(end).min(len - 1));
+    let start = place(start).max(0);
+    let end = place(end).min(len - 1);
     if start > end { 0..0 } else { start as usize..end as usize + 1 }
 }

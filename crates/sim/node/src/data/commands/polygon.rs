@@ -54,7 +54,8 @@ impl Polygon {
                 .map(part)
                 .fold([f64::MAX, f64::MIN], |[least, most], it| [least.min(it), most.max(it)])
         };
-        let ([west, east], [south, north]) = (span(|it| it.longitude), span(|it| it.latitude));
+        let [west, east] = span(|it| it.longitude);
+        let [south, north] = span(|it| it.latitude);
         MapArea { west, east, south, north }
     }
 

@@ -23,7 +23,8 @@ fn parse_pop_keys(command: &Command, index: usize) -> Result<(Vec<&[u8]>, usize)
 
 /// Parses the COUNT option after the argument at `index`; the default is 1.
 fn parse_pop_count(command: &Command, index: usize) -> Result<usize, Reply> {
-    let (mut wanted, mut at) = (None, index + 1);
+    let mut wanted = None;
+    let mut at = index + 1;
     while at < command.len() {
         if wanted.is_some() || !command.is(at, "count") || at + 1 == command.len() {
             return Err(syntax_error());
@@ -67,7 +68,8 @@ pub(crate) fn blmpop(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult 
 /// Pops from the first non-empty list; `numkeys` is the argument at `index`.
 fn pop_first_list(cx: &mut KeyContext<'_>, command: &Command, index: usize) -> ReplyResult {
     let (keys, end) = parse_pop_keys(command, index)?;
-    let (side, count) = (parse_left_or_right(command, end)?, parse_pop_count(command, end)?);
+    let side = parse_left_or_right(command, end)?;
+    let count = parse_pop_count(command, end)?;
     let name = if side == Side::Left { "LPOP" } else { "RPOP" };
     for key in keys {
         let Some(len) = cx.collection::<ListValue>(key)?.map(|list| list.len()) else { continue };

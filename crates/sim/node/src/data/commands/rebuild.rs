@@ -100,7 +100,8 @@ fn commands_for_stream(key: &[u8], stream: &StreamValue, version: Model) -> Vec<
         let id = text(stream.last_id().max(EntryId { ms: 0, seq: 1 }));
         commands.push(Command::new([&b"XADD"[..], key, b"MAXLEN", b"0", &id, b"x", b"y"]));
     }
-    let (last_id, deleted) = (text(stream.last_id()), text(stream.max_deleted_id()));
+    let last_id = text(stream.last_id());
+    let deleted = text(stream.max_deleted_id());
     let added = stream.entries_added().to_string();
     commands.push(Command::new([
         &b"XSETID"[..],
@@ -145,8 +146,8 @@ fn rebuild_producers(key: &[u8], stream: &StreamValue, commands: &mut Vec<Comman
 }
 
 fn rebuild_group(key: &[u8], name: &[u8], group: &ConsumerGroup, commands: &mut Vec<Command>) {
-    let (last_id, read) =
-        (group.last_id.to_string(), group.entries_read.map_or("-1".to_owned(), |it| it.to_string()));
+    let last_id = group.last_id.to_string();
+    let read = group.entries_read.map_or("-1".to_owned(), |it| it.to_string());
     commands.push(Command::new([
         &b"XGROUP"[..],
         b"CREATE",

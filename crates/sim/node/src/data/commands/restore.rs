@@ -54,7 +54,8 @@ impl RestoreOptions {
 }
 
 pub(crate) fn dump(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
-    let (options, server) = (rdb::RdbOptions::from(cx.settings), cx.behaviour.version);
+    let options = rdb::RdbOptions::from(cx.settings);
+    let server = cx.behaviour.version;
     let entry = cx.look_up(word(command, 1));
     Ok(entry.map_or(Reply::Null, |entry| Reply::bulk(rdb::dump(&entry.value, options, server))))
 }

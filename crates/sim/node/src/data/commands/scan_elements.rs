@@ -59,7 +59,8 @@ fn scan_elements<C: Collection>(
     let Some(collection) = cx.collection::<C>(word(command, 1))? else { return reply(0, Vec::new()) };
     let wanted = ScanFilter::parse(command, 2, version)?;
     let (len, is_packed) = shape(collection);
-    let (mut elements, mut place) = (Vec::new(), 0);
+    let mut elements = Vec::new();
+    let mut place = 0;
     if is_packed {
         elements.extend((0..len).filter_map(|place| nth(collection, place, true)));
     } else {
@@ -73,7 +74,8 @@ fn scan_elements<C: Collection>(
         }
         elements.reverse();
     }
-    let (next, elements) = (cursor.encode(place as u64), elements.into_iter());
+    let next = cursor.encode(place as u64);
+    let elements = elements.into_iter();
     let found = elements.filter(|(name, _)| wanted.fits(name));
     let found = found.map(|(name, value)| (name, value.filter(|_| !wanted.omits_values)));
     let found = found.flat_map(|(name, value)| [Some(Reply::bulk(name)), value]).flatten().collect();

@@ -13,7 +13,8 @@ use crate::text::arguments::{ReplyResult, count, syntax_error, word};
 const REMOVED_AT_ONCE: usize = 1024;
 
 pub(crate) fn sadd(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
-    let (key, limits) = (word(command, 1), set_limits(cx.settings, cx.behaviour));
+    let key = word(command, 1);
+    let limits = set_limits(cx.settings, cx.behaviour);
     cx.collection::<SetValue>(key)?;
     let added = cx.edit(key, |set: &mut SetValue| {
         if set.is_empty() {
@@ -36,7 +37,9 @@ pub(crate) fn srem(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
 
 /// Moves a member from the first set to the second, which may be the same.
 pub(crate) fn smove(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
-    let (source, destination, member) = (word(command, 1), word(command, 2), word(command, 3));
+    let source = word(command, 1);
+    let destination = word(command, 2);
+    let member = word(command, 3);
     let limits = set_limits(cx.settings, cx.behaviour);
     let has_source = cx.look_up(source).is_some();
     cx.drop_if_expired(destination);

@@ -51,7 +51,8 @@ pub(crate) fn sort_ro(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult
 }
 
 fn sort_elements(cx: &mut KeyContext<'_>, command: &Command, may_store: bool) -> ReplyResult {
-    let (mut options, key) = (parse_sort_options(cx, command, may_store)?, word(command, 1));
+    let mut options = parse_sort_options(cx, command, may_store)?;
+    let key = word(command, 1);
     cx.begin_reading_sources();
     let value = cx.look_up(key).map(|entry| &entry.value);
     let mut elements: Vec<Bytes> = match value {
@@ -81,7 +82,8 @@ fn sort_elements(cx: &mut KeyContext<'_>, command: &Command, may_store: bool) ->
     let offset = usize::try_from(options.offset).unwrap_or(0);
     let shown = elements.into_iter().skip(offset).take(usize::try_from(options.count).unwrap_or(usize::MAX));
     let patterns = if options.outputs.is_empty() { &[ELEMENT][..] } else { &options.outputs };
-    let (mut values, mut bytes) = (Vec::new(), 0);
+    let mut values = Vec::new();
+    let mut bytes = 0;
     for element in shown {
         for pattern in patterns {
             let value = look_up_by_pattern(cx, pattern, &element);
@@ -112,7 +114,8 @@ fn parse_sort_options<'a>(
     let mut options = SortOptions { count: -1, ..SortOptions::default() };
     let mut index = 2;
     while index < command.len() {
-        let (behind, argument) = (command.len() - index - 1, word(command, index + 1));
+        let behind = command.len() - index - 1;
+        let argument = word(command, index + 1);
         match () {
             () if command.is(index, "asc") => options.descends = false,
             () if command.is(index, "desc") => options.descends = true,
@@ -198,7 +201,8 @@ fn look_up_by_pattern(cx: &mut KeyContext<'_>, pattern: &[u8], element: &Bytes) 
         return Some(Bytes::clone(element));
     }
     let star = pattern.iter().position(|byte| *byte == b'*')?;
-    let (prefix, rest) = (&pattern[..star], &pattern[star + 1..]);
+    let prefix = &pattern[..star];
+    let rest = &pattern[star + 1..];
     let arrow = rest.windows(2).position(|pair| pair == b"->").filter(|arrow| arrow + 2 < rest.len());
     let key = [prefix, element, &rest[..arrow.unwrap_or(rest.len())]].concat();
     let now_ms = cx.expiry_now_ms;

@@ -105,7 +105,8 @@ impl<'a> CombinationQuery<'a> {
             with_scores: false,
             most: 0,
         };
-        let (mut at, has_scores) = (index + 1 + count, how != Combination::Difference && !counts);
+        let mut at = index + 1 + count;
+        let has_scores = how != Combination::Difference && !counts;
         while at < command.len() {
             let behind = command.len() - at - 1;
             if has_scores && command.is(at, "weights") && behind >= count {
@@ -234,7 +235,9 @@ fn combine(
             let score = result.score(&member).map_or(score, |before| aggregate.of(before, score));
             result.set(&member, score, ANY_SIZE);
         }
-    } else if let Some((smallest, others)) = sources.split_first().filter(|_| is_complete) {
+    } else if let Some((smallest, others)) = sources.split_first()
+        && is_complete
+    {
         for (member, score) in smallest.members() {
             let join = |sum: f64, set: &WeightedSet<'_>| Some(aggregate.of(sum, set.score(&member)?));
             if let Some(score) = others.iter().try_fold(score, join) {

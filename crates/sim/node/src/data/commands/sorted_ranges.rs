@@ -88,7 +88,8 @@ impl<'a> SelectedMembers<'a> {
         least: usize,
         greatest: usize,
     ) -> Result<SelectedMembers<'a>, Reply> {
-        let (least_word, greatest_word) = (word(command, least), word(command, greatest));
+        let least_word = word(command, least);
+        let greatest_word = word(command, greatest);
         Ok(match selection {
             Selection::Rank => SelectedMembers::Ranks {
                 first: required_integer(command, least)?,
@@ -143,8 +144,12 @@ impl<'a> RangeQuery<'a> {
         selection: Option<Selection>,
         direction: Option<bool>,
     ) -> Result<RangeQuery<'a>, Reply> {
-        let (mut by, mut is_reversed) = (selection, direction);
-        let (mut offset, mut limit, mut with_scores, mut at) = (0, -1, false, index + 2);
+        let mut by = selection;
+        let mut is_reversed = direction;
+        let mut offset = 0;
+        let mut limit = -1;
+        let mut with_scores = false;
+        let mut at = index + 2;
         while at < command.len() {
             if index == 2 && command.is(at, "withscores") {
                 with_scores = true;
@@ -162,7 +167,8 @@ impl<'a> RangeQuery<'a> {
             }
             at += 1;
         }
-        let (by, is_reversed) = (by.unwrap_or(Selection::Rank), is_reversed.unwrap_or(false));
+        let by = by.unwrap_or(Selection::Rank);
+        let is_reversed = is_reversed.unwrap_or(false);
         if limit != -1 && by == Selection::Rank {
             return Err(Reply::err(
                 "syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX",
@@ -244,7 +250,8 @@ pub(crate) fn zrangestore(cx: &mut KeyContext<'_>, command: &Command) -> ReplyRe
     cx.begin_reading_sources();
     let set = cx.collection::<SortedSetValue>(word(command, 2))?;
     let members = set.map(|set| query.run(set)).unwrap_or_default();
-    let (len, limits) = (members.len(), sorted_set_limits(cx.settings));
+    let len = members.len();
+    let limits = sorted_set_limits(cx.settings);
     let mut result = SortedSetValue::default();
     members.iter().for_each(|(member, score)| _ = result.set(member, *score, limits));
     cx.store_result(word(command, 1), result);
@@ -278,7 +285,8 @@ pub(crate) fn zremrangebylex(cx: &mut KeyContext<'_>, command: &Command) -> Repl
 }
 
 fn remove_range(cx: &mut KeyContext<'_>, command: &Command, selection: Selection) -> ReplyResult {
-    let (members, key) = (SelectedMembers::parse(selection, command, 2, 3)?, word(command, 1));
+    let members = SelectedMembers::parse(selection, command, 2, 3)?;
+    let key = word(command, 1);
     let Some(set) = cx.collection::<SortedSetValue>(key)? else { return Ok(Reply::Integer(0)) };
     let removed: Vec<Bytes> = set.range(members.ranks(set)).map(|(member, _)| member.clone()).collect();
     cx.edit(key, |set: &mut SortedSetValue| {

@@ -23,7 +23,8 @@ struct AddOptions {
 impl AddOptions {
     /// Parses the options of ZADD; also returns the index of the first score.
     fn parse(command: &Command, increments: bool) -> Result<(AddOptions, usize), Reply> {
-        let (mut read, mut index) = (AddOptions { increments, ..AddOptions::default() }, 2);
+        let mut read = AddOptions { increments, ..AddOptions::default() };
+        let mut index = 2;
         while index < command.len() {
             let flags = [
                 ("nx", &mut read.only_new),
@@ -87,12 +88,15 @@ fn add_scores(cx: &mut KeyContext<'_>, command: &Command, increments: bool) -> R
         let score = float(word(command, index)).ok_or_else(|| Reply::err("value is not a valid float"))?;
         pairs.push((score, word(command, index + 1)));
     }
-    let (key, limits) = (word(command, 1), sorted_set_limits(cx.settings));
+    let key = word(command, 1);
+    let limits = sorted_set_limits(cx.settings);
     let exists = cx.collection::<SortedSetValue>(key)?.is_some();
     if !exists && options.only_old {
         return Ok(if options.increments { Reply::Null } else { Reply::Integer(0) });
     }
-    let (mut added, mut updated, mut last) = (0, 0, Ok(None));
+    let mut added = 0;
+    let mut updated = 0;
+    let mut last = Ok(None);
     cx.edit(key, |set: &mut SortedSetValue| {
         if !exists {
             *set = SortedSetValue::for_member(pairs[0].1, limits);
@@ -163,7 +167,8 @@ fn find_rank(cx: &mut KeyContext<'_>, command: &Command, is_reversed: bool) -> R
         4 => return Err(syntax_error()),
         _ => return Err(wrong_arity(if is_reversed { "zrevrank" } else { "zrank" })),
     };
-    let (set, member) = (cx.collection::<SortedSetValue>(word(command, 1))?, word(command, 2));
+    let set = cx.collection::<SortedSetValue>(word(command, 1))?;
+    let member = word(command, 2);
     let Some((len, rank, score)) =
         set.and_then(|set| Some((set.len(), set.rank(member)?, set.score(member)?)))
     else {
@@ -196,7 +201,8 @@ fn pop_scores(cx: &mut KeyContext<'_>, command: &Command, end: ScoreEnd) -> Repl
     if command.len() > 3 {
         return Err(syntax_error());
     }
-    let (key, wanted) = (word(command, 1), count(command, 2)?);
+    let key = word(command, 1);
+    let wanted = count(command, 2)?;
     let exists = cx.collection::<SortedSetValue>(key)?.is_some();
     let popped = if exists { pop_members(cx, key, end, wanted.unwrap_or(1)) } else { Vec::new() };
     let is_nested = wanted.is_some();

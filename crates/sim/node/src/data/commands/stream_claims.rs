@@ -79,7 +79,9 @@ pub(super) fn note_consumer(cx: &mut KeyContext<'_>, key: &[u8], is_new: bool) {
 
 /// `XCLAIM key group consumer min-idle-time id... [option...]`
 pub(crate) fn xclaim(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
-    let (key, group, consumer) = (word(command, 1), word(command, 2), word(command, 3));
+    let key = word(command, 1);
+    let group = word(command, 2);
+    let consumer = word(command, 3);
     let now_ms = cx.clock.key_ms();
     cx.begin_reading_sources();
     if cx.collection::<StreamValue>(key)?.and_then(|stream| stream.group(group)).is_none() {
@@ -88,7 +90,9 @@ pub(crate) fn xclaim(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult 
     let min_idle = parse_min_idle_time(command, "XCLAIM")?;
     let ids: Vec<EntryId> = command.words().skip(5).map_while(|word| parse_id(word, 0)).collect();
     let options = ClaimOptions::parse(command, 5 + ids.len(), now_ms)?;
-    let (mut replies, mut told, mut is_new) = (Vec::new(), Vec::new(), false);
+    let mut replies = Vec::new();
+    let mut told = Vec::new();
+    let mut is_new = false;
     let comes_always = cx.behaviour.has(Change::ConsumersAreActive);
     cx.edit(key, |stream: &mut StreamValue| {
         is_new = comes_always && register_consumer(stream, group, consumer, now_ms);
@@ -103,7 +107,9 @@ pub(crate) fn xclaim(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult 
             let before = stream.group(group).and_then(|group| group.pending().get(&id)).cloned();
             let Some(entry) = stream.get(id).map(entry_reply) else {
                 // An entry that was deleted from the stream is removed from the pending list.
-                if let Some(before) = before.filter(|_| stream.acknowledge(group, id)) {
+                if let Some(before) = before
+                    && stream.acknowledge(group, id)
+                {
                     told.push(xclaim_for_delivery(key, group, id, &before, last_id));
                 }
                 continue;
@@ -126,7 +132,10 @@ pub(crate) fn xclaim(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult 
             stream.deliver(group, id, delivery);
             replies.push(if options.ids_only { id_reply(id) } else { entry });
         }
-        if let Some(known) = stream.group(group).filter(|_| tells_place && told.is_empty()) {
+        if let Some(known) = stream.group(group)
+            && tells_place
+            && told.is_empty()
+        {
             told.push(setid_command(key, group, known.last_id, known.entries_read));
         }
         told.len()
@@ -140,14 +149,18 @@ pub(crate) fn xclaim(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult 
 pub(crate) fn xautoclaim(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
     /// The number of pending entries to examine for each one requested by COUNT.
     const ATTEMPTS: usize = 10;
-    let (key, group, consumer) = (word(command, 1), word(command, 2), word(command, 3));
+    let key = word(command, 1);
+    let group = word(command, 2);
+    let consumer = word(command, 3);
     // The lookup comes before the arguments are checked, but its error after.
     cx.begin_reading_sources();
     let has_group =
         cx.collection::<StreamValue>(key).map(|it| it.is_some_and(|it| it.group(group).is_some()));
-    let (min_idle, start) =
-        (parse_min_idle_time(command, "XAUTOCLAIM")?, parse_range_start(word(command, 5))?);
-    let (mut most, mut ids_only, mut index) = (100, false, 6);
+    let min_idle = parse_min_idle_time(command, "XAUTOCLAIM")?;
+    let start = parse_range_start(word(command, 5))?;
+    let mut most = 100;
+    let mut ids_only = false;
+    let mut index = 6;
     while index < command.len() {
         if command.is(index, "count") && index + 1 < command.len() {
             index += 1;
@@ -164,8 +177,11 @@ pub(crate) fn xautoclaim(cx: &mut KeyContext<'_>, command: &Command) -> ReplyRes
     if !has_group? {
         return Err(no_key_or_group_error(key, group));
     }
-    let (mut replies, mut deleted, mut told) = (Vec::new(), Vec::new(), Vec::new());
-    let (mut next, mut is_new) = (EntryId::MIN, false);
+    let mut replies = Vec::new();
+    let mut deleted = Vec::new();
+    let mut told = Vec::new();
+    let mut next = EntryId::MIN;
+    let mut is_new = false;
     let comes_always = cx.behaviour.has(Change::ConsumersAreActive);
     cx.edit(key, |stream: &mut StreamValue| {
         is_new = comes_always && register_consumer(stream, group, consumer, now_ms);
@@ -174,7 +190,8 @@ pub(crate) fn xautoclaim(cx: &mut KeyContext<'_>, command: &Command) -> ReplyRes
         let pending = known.pending().range(start..).map(|(id, delivery)| (*id, delivery.clone()));
         let pending: Vec<(EntryId, PendingEntry)> =
             pending.take(most.saturating_mul(ATTEMPTS).saturating_add(1)).collect();
-        let (mut left, mut looked_at) = (most, 0);
+        let mut left = most;
+        let mut looked_at = 0;
         for (id, before) in &pending {
             if left == 0 || looked_at == most.saturating_mul(ATTEMPTS) {
                 next = *id;

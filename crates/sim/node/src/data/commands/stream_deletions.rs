@@ -36,7 +36,8 @@ pub(super) fn parse_policy(command: &Command, index: usize) -> Option<DeletePoli
 
 impl DeleteArguments {
     fn parse(command: &Command, mut index: usize) -> Result<DeleteArguments, Reply> {
-        let (mut policy, mut ids) = (None, None);
+        let mut policy = None;
+        let mut ids = None;
         while index < command.len() {
             if command.is(index, "ids") && index + 1 < command.len() {
                 let count = integer(command, index + 1).filter(|count| *count > 0);
@@ -89,7 +90,8 @@ pub(crate) fn xdelex(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult 
 
 /// XACKDEL. Only entries that are pending in the group are found; an entry that is already deleted counts as deleted.
 pub(crate) fn xackdel(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
-    let (key, group) = (word(command, 1), word(command, 2));
+    let key = word(command, 1);
+    let group = word(command, 2);
     cx.begin_reading_sources();
     let exists = cx.collection::<StreamValue>(key)?.and_then(|stream| stream.group(group)).is_some();
     let arguments = DeleteArguments::parse(command, 3)?;

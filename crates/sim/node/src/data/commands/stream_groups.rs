@@ -46,13 +46,16 @@ const HELP: &[&str] = &[
 
 /// The NOGROUP error for a missing key or group.
 pub(super) fn no_key_or_group_error(key: &[u8], group: &[u8]) -> Reply {
-    let (key, group) = (shown(key, usize::MAX), shown(group, usize::MAX));
+    let key = shown(key, usize::MAX);
+    let group = shown(group, usize::MAX);
     Reply::error(format!("NOGROUP No such key '{key}' or consumer group '{group}'"))
 }
 
 /// Parses the options after the ID: ENTRIESREAD, and for CREATE also MKSTREAM.
 fn parse_group_options(command: &Command, creates: bool) -> Result<(bool, Option<u64>), Reply> {
-    let (mut makes_stream, mut entries_read, mut index) = (false, None, 5);
+    let mut makes_stream = false;
+    let mut entries_read = None;
+    let mut index = 5;
     while index < command.len() {
         if creates && command.is(index, "mkstream") {
             makes_stream = true;
@@ -83,7 +86,8 @@ fn look_up_xgroup_stream<'a>(
     command: &Command,
     needs_group: bool,
 ) -> Result<&'a StreamValue, Reply> {
-    let (key, group) = (word(command, 2), word(command, 3));
+    let key = word(command, 2);
+    let group = word(command, 3);
     let stream = cx.collection::<StreamValue>(key)?.ok_or_else(|| {
         Reply::err(
             "The XGROUP subcommand requires the key to exist. Note that for CREATE you may want to use the MKSTREAM \
@@ -98,7 +102,8 @@ fn look_up_xgroup_stream<'a>(
 
 fn xgroup_create(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
     let (makes_stream, entries_read) = parse_group_options(command, true)?;
-    let (key, name) = (word(command, 2), word(command, 3));
+    let key = word(command, 2);
+    let name = word(command, 3);
     if makes_stream {
         cx.collection::<StreamValue>(key)?;
     } else {
@@ -110,7 +115,8 @@ fn xgroup_create(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
         _ => parse_id_argument(command, 4)?,
     };
     let added = stream.map_or(0, StreamValue::entries_added);
-    let (limits, entries_read) = (default_producer_limits(cx), limit_entries_read(cx, entries_read, added));
+    let limits = default_producer_limits(cx);
+    let entries_read = limit_entries_read(cx, entries_read, added);
     let created = cx.edit(key, |stream: &mut StreamValue| {
         stream.producers.initialize_limits(limits);
         usize::from(stream.create_group(name, id, entries_read))
@@ -133,7 +139,8 @@ fn limit_entries_read(cx: &KeyContext<'_>, entries_read: Option<u64>, added: u64
 fn xgroup_setid(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
     let (_, entries_read) = parse_group_options(command, false)?;
     let stream = look_up_xgroup_stream(cx, command, true)?;
-    let (last, added) = (stream.last_id(), stream.entries_added());
+    let last = stream.last_id();
+    let added = stream.entries_added();
     let entries_read = limit_entries_read(cx, entries_read, added);
     let id = match word(command, 4) {
         b"$" => last,
@@ -175,7 +182,8 @@ fn xgroup_delconsumer(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult
 }
 
 pub(crate) fn xack(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
-    let (key, group) = (word(command, 1), word(command, 2));
+    let key = word(command, 1);
+    let group = word(command, 2);
     cx.begin_reading_sources();
     if cx.collection::<StreamValue>(key)?.and_then(|stream| stream.group(group)).is_none() {
         return Ok(Reply::Integer(0));
@@ -190,7 +198,9 @@ pub(crate) fn xack(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
 
 /// `XPENDING key group [[IDLE ms] first last count [consumer]]`
 pub(crate) fn xpending(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
-    let (key, name, now_ms) = (word(command, 1), word(command, 2), cx.clock.key_ms());
+    let key = word(command, 1);
+    let name = word(command, 2);
+    let now_ms = cx.clock.key_ms();
     let query = PendingQuery::parse(command)?;
     let stream = cx.collection::<StreamValue>(key)?;
     let group =
@@ -215,7 +225,8 @@ pub(crate) fn xpending(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResul
 
 /// The NOGROUP error for a missing group in an existing stream.
 pub(super) fn no_such_group_error(group: &[u8], key: &[u8]) -> Reply {
-    let (key, group) = (shown(key, usize::MAX), shown(group, usize::MAX));
+    let key = shown(key, usize::MAX);
+    let group = shown(group, usize::MAX);
     Reply::error(format!("NOGROUP No such consumer group '{group}' for key name '{key}'"))
 }
 
@@ -234,7 +245,8 @@ impl<'a> PendingQuery<'a> {
         if command.len() == 3 {
             return Ok(None);
         }
-        let (mut least_idle, mut at) = (0, 3);
+        let mut least_idle = 0;
+        let mut at = 3;
         if command.len() < 6 || command.len() > 9 {
             return Err(syntax_error());
         }
@@ -246,7 +258,8 @@ impl<'a> PendingQuery<'a> {
             at = 5;
         }
         let count = usize::try_from(required_integer(command, at + 2)?).unwrap_or(0);
-        let (first, last) = (parse_range_start(word(command, at))?, parse_range_end(word(command, at + 1))?);
+        let first = parse_range_start(word(command, at))?;
+        let last = parse_range_end(word(command, at + 1))?;
         Ok(Some(PendingQuery { least_idle, first, last, count, consumer: command.word(at + 3) }))
     }
 }

@@ -46,7 +46,8 @@ fn integer_or_null(number: Option<u64>) -> Reply {
 fn count_radix_tree_nodes(keys: &[[u8; 16]], depth: usize) -> usize {
     let (Some(first), Some(last)) = (keys.first(), keys.last()) else { return 1 };
     let shared = (depth..16).take_while(|at| first[*at] == last[*at]).count();
-    let (at, part) = (depth + shared, usize::from(shared > 0));
+    let at = depth + shared;
+    let part = usize::from(shared > 0);
     if at == 16 {
         return part + 1;
     }
@@ -64,7 +65,8 @@ fn look_up_xinfo_stream<'a>(cx: &'a mut KeyContext<'_>, command: &Command) -> Re
 
 /// `XINFO STREAM key [FULL [COUNT n]]`
 fn xinfo_stream(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
-    let (version, now_ms) = (cx.behaviour.version, cx.clock.key_ms());
+    let version = cx.behaviour.version;
+    let now_ms = cx.clock.key_ms();
     let stream = look_up_xinfo_stream(cx, command)?;
     let most = match command.len() {
         3 => None,
@@ -125,8 +127,10 @@ fn xinfo_groups(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
 }
 
 fn xinfo_consumers(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
-    let (now_ms, knows_activity) = (cx.clock.key_ms(), cx.behaviour.has(Change::ConsumersAreActive));
-    let (key, name) = (word(command, 2), word(command, 3));
+    let now_ms = cx.clock.key_ms();
+    let knows_activity = cx.behaviour.has(Change::ConsumersAreActive);
+    let key = word(command, 2);
+    let name = word(command, 3);
     let group =
         look_up_xinfo_stream(cx, command)?.group(name).ok_or_else(|| no_such_group_error(name, key))?;
     let consumers = group.consumers().iter().map(|(name, consumer)| {
@@ -179,8 +183,8 @@ fn describe_group_in_full(
     });
     let consumers = group.consumers().iter().map(|(name, consumer)| {
         let pending = group.pending_of(name, EntryId::MIN).take(most).map(|(id, delivery)| {
-            let (time, count) =
-                (Reply::Integer(delivery.delivered_ms), Reply::Integer(delivery.count as i64));
+            let time = Reply::Integer(delivery.delivered_ms);
+            let count = Reply::Integer(delivery.count as i64);
             Reply::Array(vec![id_reply(id), time, count])
         });
         let mut told = vec![("name", Reply::bulk(name)), ("seen-time", Reply::Integer(consumer.seen_ms))];

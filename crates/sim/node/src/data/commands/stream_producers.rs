@@ -121,7 +121,9 @@ pub(crate) fn xcfgset(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult
 
 /// `XIDMPRECORD key producer idempotency-id entry-id`, with which a rewritten AOF restores an idempotency ID.
 pub(crate) fn xidmprecord(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
-    let (key, producer, id) = (word(command, 1), word(command, 2), word(command, 3));
+    let key = word(command, 1);
+    let producer = word(command, 2);
+    let id = word(command, 3);
     let entry = parse_id_argument(command, 4)?;
     if producer.is_empty() || id.is_empty() {
         let empty = if producer.is_empty() { "producer" } else { "idempotent" };

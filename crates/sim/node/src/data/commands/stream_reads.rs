@@ -107,7 +107,8 @@ fn parse_read_query<'a>(
 ) -> Result<ReadQuery<'a>, Reply> {
     let mut query =
         ReadQuery { group: None, needs_no_ack: false, count: 0, min_idle_ms: None, streams: Vec::new() };
-    let (mut index, mut streams) = (1, None);
+    let mut index = 1;
+    let mut streams = None;
     while index < command.len() {
         let behind = command.len() - index - 1;
         match () {
@@ -171,7 +172,8 @@ fn parse_start_id(
     if let Some(group) = group {
         let stream = cx.collection::<StreamValue>(key)?;
         if stream.and_then(|stream| stream.group(group)).is_none() {
-            let (key, group) = (shown(key, usize::MAX), shown(group, usize::MAX));
+            let key = shown(key, usize::MAX);
+            let group = shown(group, usize::MAX);
             return Err(Reply::error(format!(
                 "NOGROUP No such key '{key}' or consumer group '{group}' in XREADGROUP with GROUP option"
             )));
@@ -227,7 +229,8 @@ pub(crate) fn has_claimable_entry(keyspace: &Keyspace, now_ms: i64, command: &Co
 fn read_streams(cx: &mut KeyContext<'_>, command: &Command, by_group: bool) -> ReplyResult {
     cx.begin_reading_sources();
     let query = parse_read_query(cx, command, by_group)?;
-    let (mut found, mut told) = (Vec::new(), Vec::new());
+    let mut found = Vec::new();
+    let mut told = Vec::new();
     let mut refusal = None;
     for (key, from) in &query.streams {
         let most = if query.count == 0 { usize::MAX } else { query.count };
@@ -304,7 +307,8 @@ fn read_pending(
     told: &mut Vec<Command>,
 ) -> Vec<Reply> {
     let StreamReader { key, group, consumer, most, now_ms, .. } = reader;
-    let (mut replies, mut is_new) = (Vec::new(), false);
+    let mut replies = Vec::new();
+    let mut is_new = false;
     cx.edit(key, |stream: &mut StreamValue| {
         is_new = reader.register_consumer(stream, told);
         let Some(known) = stream.group(group) else { return 0 };
@@ -332,7 +336,8 @@ fn deliver_new_entries(
     told: &mut Vec<Command>,
 ) -> Option<Vec<Reply>> {
     let comes_always = cx.behaviour.has(Change::ConsumersAreActive);
-    let (mut replies, mut is_new) = (Vec::new(), false);
+    let mut replies = Vec::new();
+    let mut is_new = false;
     cx.edit(reader.key, |stream: &mut StreamValue| {
         let entries = reader.select_entries(stream);
         if comes_always || !entries.is_empty() {
@@ -351,9 +356,12 @@ fn deliver_new_entries(
 
 /// Replaces each `$` in XREAD by the stream's current last ID, before the client blocks.
 pub(crate) fn resolve_dollar_ids(keyspace: &Keyspace, command: &Command) -> Command {
-    let Some((first, count)) = stream_key_range(command).filter(|_| command.is(0, "xread")) else {
+    let Some((first, count)) = stream_key_range(command) else {
         return command.clone();
     };
+    if !command.is(0, "xread") {
+        return command.clone();
+    }
     let mut words: Vec<Bytes> = command.words().map(Bytes::from).collect();
     for index in first..first + count {
         if &*words[index + count] == b"$" {
@@ -450,6 +458,7 @@ pub(super) fn setid_command(
     last_id: EntryId,
     entries_read: Option<u64>,
 ) -> Command {
-    let (id, read) = (last_id.to_string(), entries_read.map_or("-1".to_owned(), |read| read.to_string()));
+    let id = last_id.to_string();
+    let read = entries_read.map_or("-1".to_owned(), |read| read.to_string());
     Command::new([&b"XGROUP"[..], b"SETID", key, group, id.as_bytes(), b"ENTRIESREAD", read.as_bytes()])
 }

@@ -44,10 +44,13 @@ impl<'a> EditOptions<'a> {
             idempotency: None,
             end: command.len(),
         };
-        let (mut limit, mut policy, mut index) = (None, None, 2);
+        let mut limit = None;
+        let mut policy = None;
+        let mut index = 2;
         while index < command.len() {
             let behind = command.len() - index - 1;
-            let (by_length, by_id) = (command.is(index, "maxlen"), command.is(index, "minid"));
+            let by_length = command.is(index, "maxlen");
+            let by_id = command.is(index, "minid");
             if adds && word(command, index) == b"*" {
                 options.end = index;
                 break;
@@ -168,7 +171,8 @@ pub(crate) fn xadd(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
     if matches!(options.id, NewId::Given(EntryId::MIN)) {
         return Err(Reply::err("The ID specified in XADD must be greater than 0-0"));
     }
-    let (key, limits) = (word(command, 1), stream_limits(cx.settings));
+    let key = word(command, 1);
+    let limits = stream_limits(cx.settings);
     let known = cx.collection::<StreamValue>(key)?;
     if known.is_none() && !options.creates {
         return Ok(Reply::Null);
@@ -176,7 +180,8 @@ pub(crate) fn xadd(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
     let last = known.map_or(EntryId::MIN, StreamValue::last_id);
     let idempotency = options.idempotency.map(|option| (option.producer, option.id_for(&fields)));
     let given = if let NewId::Given(id) = options.id { Some(id) } else { None };
-    if let Some((producer, id)) = idempotency.as_ref().filter(|_| known.is_some())
+    if let Some((producer, id)) = idempotency.as_ref()
+        && known.is_some()
         && let Some(entry) = find_repeated_entry(cx, key, (producer, id), given)
     {
         // The repetition is propagated as it was sent, so that replicas count it too.
@@ -189,7 +194,8 @@ pub(crate) fn xadd(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
     let id = options.id.resolve(last, cx.clock.key_ms()).ok_or_else(|| {
         Reply::err("The ID specified in XADD is equal or smaller than the target stream top item")
     })?;
-    let (mut trimmed, producer_limits) = (0, default_producer_limits(cx));
+    let mut trimmed = 0;
+    let producer_limits = default_producer_limits(cx);
     cx.edit(key, |stream: &mut StreamValue| {
         stream.append(id, fields, limits);
         stream.producers.initialize_limits(producer_limits);
@@ -279,7 +285,8 @@ fn stream_range(
     last: usize,
     is_reversed: bool,
 ) -> ReplyResult {
-    let (first, last) = (parse_range_start(word(command, first))?, parse_range_end(word(command, last))?);
+    let first = parse_range_start(word(command, first))?;
+    let last = parse_range_end(word(command, last))?;
     let mut count = usize::MAX;
     for index in (4..command.len()).step_by(2) {
         if !command.is(index, "count") || index + 1 == command.len() {
@@ -303,7 +310,9 @@ fn stream_range(
 /// `XSETID key id [ENTRIESADDED n MAXDELETEDID id]`
 pub(crate) fn xsetid(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
     let id = parse_id_argument(command, 2)?;
-    let (mut added, mut deleted, mut index) = (None, None, 3);
+    let mut added = None;
+    let mut deleted = None;
+    let mut index = 3;
     while index < command.len() {
         if command.is(index, "entriesadded") && index + 1 < command.len() {
             let number = u64::try_from(required_integer(command, index + 1)?);
@@ -320,7 +329,8 @@ pub(crate) fn xsetid(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult 
         }
         index += 2;
     }
-    let (key, checks_deleted) = (word(command, 1), cx.behaviour.has(Change::XsetidChecksDeletedId));
+    let key = word(command, 1);
+    let checks_deleted = cx.behaviour.has(Change::XsetidChecksDeletedId);
     let stream = cx.collection::<StreamValue>(key)?.ok_or_else(|| Reply::err("no such key"))?;
     if checks_deleted && id < stream.max_deleted_id() {
         return Err(Reply::err("The ID specified in XSETID is smaller than current max_deleted_entry_id"));

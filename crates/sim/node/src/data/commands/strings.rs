@@ -48,7 +48,8 @@ pub(crate) fn set(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
     } else {
         SetOptions::default()
     };
-    let (key, value) = (word(command, 1), word(command, 2));
+    let key = word(command, 1);
+    let value = word(command, 2);
     let until = options.expiry.map(|expiry| expiry.time(command, cx.clock.key_ms())).transpose()?;
     let old = if options.get { Some(bulk(cx.read_old_string(key)?)) } else { None };
     if frequency_rules(cx.settings).is_some() {
@@ -116,7 +117,8 @@ pub(crate) fn psetex(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult 
 
 fn set_with_ttl(cx: &mut KeyContext<'_>, command: &Command, expiry: Expiry) -> ReplyResult {
     let until = expiry.time(command, cx.clock.key_ms())?;
-    let (key, value) = (word(command, 1), word(command, 3));
+    let key = word(command, 1);
+    let value = word(command, 3);
     let entry = KeyEntry { value: Value::String(value.into()), expires_at_ms: Some(until) };
     cx.look_up(key);
     cx.announce_overwrite(key, "string");
@@ -128,7 +130,8 @@ fn set_with_ttl(cx: &mut KeyContext<'_>, command: &Command, expiry: Expiry) -> R
 }
 
 pub(crate) fn getset(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
-    let (key, value) = (word(command, 1), word(command, 2));
+    let key = word(command, 1);
+    let value = word(command, 2);
     let old = bulk(cx.read_old_string(key)?);
     overwrite_string(cx, key, value);
     cx.propagate_as(&[b"SET", key, value]);
@@ -154,7 +157,9 @@ pub(crate) fn getex(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
     if command.len() > 2 && !persist && expiry.is_none() {
         return Err(syntax_error());
     }
-    if let Some(expiry) = expiry.filter(|_| cx.behaviour.has(Change::GetexChecksExpiryFirst)) {
+    if let Some(expiry) = expiry
+        && cx.behaviour.has(Change::GetexChecksExpiryFirst)
+    {
         expiry.time(command, cx.clock.key_ms())?;
     }
     let Some(value) = cx.read_old_string(key)? else { return Ok(Reply::Null) };
@@ -198,8 +203,8 @@ pub(crate) fn msetnx(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult 
 
 /// `MSETEX count key value … [NX|XX] [expiry|KEEPTTL]` (DV-82).
 pub(crate) fn msetex(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
-    let (own_syntax, own_propagation) =
-        (cx.behaviour.has(Change::OwnFieldTtlSyntax), cx.behaviour.has(Change::OwnFieldTtlPropagation));
+    let own_syntax = cx.behaviour.has(Change::OwnFieldTtlSyntax);
+    let own_propagation = cx.behaviour.has(Change::OwnFieldTtlPropagation);
     let invalid = if own_syntax { "invalid numkeys value or out of range" } else { "invalid numkeys value" };
     let count = integer(command, 1).filter(|count| (1..=i32::MAX.into()).contains(count));
     let end = (count.ok_or_else(|| Reply::err(invalid))? as usize).saturating_mul(2).saturating_add(2);
@@ -218,7 +223,8 @@ pub(crate) fn msetex(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult 
         return Ok(Reply::Integer(0));
     }
     for index in places {
-        let (key, value) = (word(command, index), Value::String(word(command, index + 1).into()));
+        let key = word(command, index);
+        let value = Value::String(word(command, index + 1).into());
         let kept = cx.look_up(key).and_then(|entry| entry.expires_at_ms).filter(|_| options.keep_ttl);
         cx.announce_overwrite(key, "string");
         cx.keyspace.insert(key, KeyEntry { value, expires_at_ms: until.or(kept) });
@@ -284,7 +290,8 @@ fn increment_by(cx: &mut KeyContext<'_>, command: &Command, amount: i64) -> Repl
 
 /// INCRBYFLOAT. It is propagated as SET, because floating-point results may differ on a replica.
 pub(crate) fn incrbyfloat(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
-    let (key, invalid) = (word(command, 1), || Reply::err("value is not a valid float"));
+    let key = word(command, 1);
+    let invalid = || Reply::err("value is not a valid float");
     let old = match cx.string_at(key)? {
         Some(digits) => digits,
         None => b"0"[..].into(),
@@ -299,7 +306,8 @@ pub(crate) fn incrbyfloat(cx: &mut KeyContext<'_>, command: &Command) -> ReplyRe
 }
 
 pub(crate) fn append(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
-    let (key, more) = (word(command, 1), word(command, 2));
+    let key = word(command, 1);
+    let more = word(command, 2);
     let old_len = cx.string_at(key)?.map(|old| old.len());
     let len = old_len.unwrap_or(0) + more.len();
     check_string_length(len, max_string_length(cx.settings, cx.execution.replayed))?;
@@ -315,13 +323,16 @@ pub(crate) fn strlen(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult 
 }
 
 pub(crate) fn getrange(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
-    let (start, end) = (required_integer(command, 2)?, required_integer(command, 3)?);
+    let start = required_integer(command, 2)?;
+    let end = required_integer(command, 3)?;
     let bytes = cx.string_at(word(command, 1))?.unwrap_or_default();
     Ok(Reply::bulk(&bytes[resolve_byte_range(start, end, bytes.len())]))
 }
 
 pub(crate) fn setrange(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
-    let (key, offset, part) = (word(command, 1), required_integer(command, 2)?, word(command, 3));
+    let key = word(command, 1);
+    let offset = required_integer(command, 2)?;
+    let part = word(command, 3);
     let offset = usize::try_from(offset).map_err(|_| Reply::err("offset is out of range"))?;
     let old_len = cx.string_at(key)?.map_or(0, |old| old.len());
     if part.is_empty() {
@@ -348,7 +359,8 @@ fn resolve_byte_range(start: i64, end: i64, len: usize) -> std::ops::Range<usize
     if start < 0 && end < 0 && start > end {
         return 0..0;
     }
-    let (start, end) = (place(start), place(end).min(len - 1));
+    let start = place(start);
+    let end = place(end).min(len - 1);
     if start > end || len == 0 { 0..0 } else { start as usize..end as usize + 1 }
 }
 

@@ -31,7 +31,8 @@ impl Keyspace {
     }
 
     fn assert_totals(&self) {
-        let (mut sum, mut bytes) = (0_u64, 0);
+        let mut sum = 0_u64;
+        let mut bytes = 0;
         for (key, record) in &self.entries {
             assert_eq!(record.digest, record.entry.value.digest(), "the digest of {}", key.escape_ascii());
             sum = sum.wrapping_add(digest::of_key(digest::of_bytes(key), &record.entry, record.digest));

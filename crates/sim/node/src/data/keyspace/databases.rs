@@ -51,7 +51,8 @@ impl Keyspace {
 
     /// All databases that were ever selected, in the order of their numbers.
     pub fn databases(&self) -> impl Iterator<Item = &Keyspace> + Clone {
-        let (below, above) = (self.others.range(..self.id), self.others.range(self.id..));
+        let below = self.others.range(..self.id);
+        let above = self.others.range(self.id..);
         below.map(|(_, other)| other).chain([self]).chain(above.map(|(_, other)| other))
     }
 

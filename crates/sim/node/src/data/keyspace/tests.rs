@@ -147,7 +147,8 @@ fn walk(
     count: usize,
     mut meanwhile: impl FnMut(&mut Keyspace, usize),
 ) -> Vec<Bytes> {
-    let (mut found, mut cursor) = (Vec::new(), 0);
+    let mut found = Vec::new();
+    let mut cursor = 0;
     for step in 0.. {
         let mut keys = keyspace.keys_from(cursor);
         found.extend(keys.by_ref().take(count).map(|(_, key)| key.clone()));

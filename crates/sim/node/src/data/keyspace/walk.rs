@@ -16,7 +16,10 @@ const SLOT_BITS: u32 = 14;
 impl Keyspace {
     /// A cursor as a small number for clients: the slot, below 1 for its first key or 2 more than the key's number.
     pub(crate) fn position_of(&self, cursor: u64) -> u64 {
-        let Some(slot) = Keyspace::slot_of_cursor(cursor).filter(|_| cursor != 0) else { return 0 };
+        let Some(slot) = Keyspace::slot_of_cursor(cursor) else { return 0 };
+        if cursor == 0 {
+            return 0;
+        }
         let is_first =
             self.keys_from(Keyspace::cursor_of_slot(slot)).next().is_some_and(|(at, _)| at == cursor);
         (if is_first { 1 } else { (cursor & NUMBERS) + 2 }) << SLOT_BITS | u64::from(slot.number())

@@ -70,7 +70,8 @@ impl Migration {
         request: &MigrateRequest,
         cx: &mut Context<'_>,
     ) -> (MigrateTarget, Option<(String, Option<u16>)>) {
-        let (name, now_ms) = ((request.host.clone(), request.port.clone()), cx.clock.now_ms);
+        let name = (request.host.clone(), request.port.clone());
+        let now_ms = cx.clock.now_ms;
         if let Some(target) = self.kept.get_mut(&name) {
             target.last_use_ms = now_ms;
             return (*target, None);

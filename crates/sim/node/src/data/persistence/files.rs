@@ -59,8 +59,8 @@ impl FileNames {
 
     /// The disk steps that replace the manifest atomically (AO-3).
     pub(crate) fn manifest_save_steps(&self, files: &FileSet) -> Vec<DiskStep> {
-        let (temporary, manifest) =
-            (self.path(&format!("temp-{}", self.manifest_name())), self.path(&self.manifest_name()));
+        let temporary = self.path(&format!("temp-{}", self.manifest_name()));
+        let manifest = self.path(&self.manifest_name());
         let bytes = into_shared_bytes(files.text().into_bytes());
         vec![
             DiskStep::Create { file: temporary.clone() },
@@ -144,7 +144,9 @@ fn read_line(line: &[u8]) -> Option<(LogFile, u8)> {
     if words.len() < 6 || !words.len().is_multiple_of(2) {
         return None;
     }
-    let (mut name, mut seq, mut kind) = (None, 0, None);
+    let mut name = None;
+    let mut seq = 0;
+    let mut kind = None;
     for [key, value] in words.as_chunks::<2>().0 {
         match key.to_ascii_lowercase().as_str() {
             "file" if value.contains(['/', '\\']) => return None,

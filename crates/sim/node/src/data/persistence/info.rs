@@ -50,7 +50,8 @@ impl Data {
     }
 
     fn add_rdb_lines(&self, lines: &mut InfoLines, clock: Clock) {
-        let (snapshots, now_s) = (&self.persistence.snapshots, clock.now_s());
+        let snapshots = &self.persistence.snapshots;
+        let now_s = clock.now_s();
         let child = snapshots.child.as_ref();
         lines.add_field("rdb_changes_since_last_save", self.unsaved_changes());
         let saves = child.is_some() || self.replication.has_full_sync_child();

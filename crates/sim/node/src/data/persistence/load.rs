@@ -53,7 +53,8 @@ impl Data {
         if work.bytes == 0 {
             return Ok(Some(source));
         }
-        let (number, since_s) = (self.replication.allocate_load_number(), cx.clock.now_s());
+        let number = self.replication.allocate_load_number();
+        let since_s = cx.clock.now_s();
         self.persistence.loading = Some(Loading { number, source, bytes: work.bytes, since_s });
         cx.emit(Event::LoadingStarted { bytes: work.bytes });
         cx.effects.push(Effect::Load { load: number, work, old_keys: 0 });
@@ -119,7 +120,8 @@ impl Data {
     fn replay_aof(&mut self, files: Vec<LogSource>, cx: &mut Context<'_>) -> Result<(), DataDamage> {
         let lengths: Vec<(String, u64)> =
             files.iter().map(|file| (file.name.clone(), file.length + file.bulk().bytes)).collect();
-        let (count, mut cut) = (files.len(), 0);
+        let count = files.len();
+        let mut cut = 0;
         for (index, LogSource { name, length, base, replay }) in files.into_iter().enumerate() {
             let replay = replay?;
             let (functions, records) = base;
@@ -158,7 +160,8 @@ impl Data {
 
     /// Opens the AOF for writing: creates missing files, and deletes history files.
     fn open_aof_at_startup(&mut self, loaded: &[(String, u64)], cut: u64, cx: &mut Context<'_>) {
-        let (names, mut files) = (self.persistence.log.names.clone(), self.persistence.log.files.clone());
+        let names = self.persistence.log.names.clone();
+        let mut files = self.persistence.log.files.clone();
         let size_of =
             |name: &str| loaded.iter().find(|(other, _)| other == name).map_or(0, |(_, length)| *length);
         let base_size = files.base.as_ref().map_or(0, |base| size_of(&base.name));

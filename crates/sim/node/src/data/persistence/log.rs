@@ -113,7 +113,8 @@ impl Data {
     /// Writes the AOF buffer, and fsyncs as `appendfsync` demands (AO-5 … AO-9). With `force`, the write is never
     /// postponed.
     pub(crate) fn flush_aof(&mut self, force: bool, cx: &mut Context<'_>) {
-        let (now_s, policy) = (cx.clock.cached_s(), self.settings.appendfsync);
+        let now_s = cx.clock.cached_s();
+        let policy = self.settings.appendfsync;
         // Nothing is written while the AOF changes files; the turn flushes again afterwards. Writes after the start of a
         // rewrite are not in its base, and would be deleted with the old file.
         let is_changing_files =
@@ -249,7 +250,10 @@ impl Data {
             && !self.is_fsync_suspended()
             && !self.persistence.is_renaming_open_aof();
         let log = &mut self.persistence.log;
-        let Some(file) = log.current_file().filter(|_| due) else { return };
+        let Some(file) = log.current_file() else { return };
+        if !due {
+            return;
+        }
         log.last_fsync_s = now_s;
         if !log.fsync_runs {
             log.fsync_runs = true;

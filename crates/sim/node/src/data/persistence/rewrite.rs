@@ -54,7 +54,8 @@ impl Data {
     /// Starts an AOF rewrite if the file has grown by `auto-aof-rewrite-percentage` (AO-12).
     #[inline]
     pub(super) fn start_aof_rewrite_if_grown(&mut self, cx: &mut Context<'_>) {
-        let (log, settings) = (&self.persistence.log, &self.settings);
+        let log = &self.persistence.log;
+        let settings = &self.settings;
         if log.state != LogState::On {
             return;
         }
@@ -71,7 +72,8 @@ impl Data {
     pub(in crate::data) fn start_aof_rewrite(&mut self, cx: &mut Context<'_>) {
         self.persistence.rewrite_scheduled = false;
         self.flush_aof(true, cx);
-        let (data, since_s) = (self.serialise_aof_base(cx.clock), cx.clock.now_s());
+        let data = self.serialise_aof_base(cx.clock);
+        let since_s = cx.clock.now_s();
         let log = &mut self.persistence.log;
         log.rewrites.begun += 1;
         log.rewrites.since_s = Some(since_s);
@@ -100,8 +102,12 @@ impl Data {
         let syncs = self.keeps(Rule::OldLogIsSynced);
         let log = &mut self.persistence.log;
         // The old incremental file must be fsynced: at startup, a truncated file that is not the last one is fatal.
-        if let Some(file) = log.current_file().filter(|_| log.state == LogState::On && syncs) {
-            let (job, steps) = (DiskJob::AofClose, vec![DiskStep::Fsync { file }]);
+        if let Some(file) = log.current_file()
+            && log.state == LogState::On
+            && syncs
+        {
+            let job = DiskJob::AofClose;
+            let steps = vec![DiskStep::Fsync { file }];
             cx.effects.push(Effect::Disk(DiskRequest { job, wait: DiskWaiter::Thread, steps }));
         }
         log.files = files;
@@ -130,7 +136,8 @@ impl Data {
             self.persistence.child = None;
             return self.persistence.note_aof_rewrite_failure(cx);
         }
-        let (preamble, now_s) = (self.settings.aof_use_rdb_preamble, cx.clock.now_s());
+        let preamble = self.settings.aof_use_rdb_preamble;
+        let now_s = cx.clock.now_s();
         let keeps_history = self.keeps(Rule::HistoryGoesLast);
         let log = &mut self.persistence.log;
         log.rewrites.took_s = log.rewrites.since_s.map(|since| now_s - since);
@@ -142,7 +149,8 @@ impl Data {
             LogState::WaitsForRewrite => {
                 files.move_incr_files_to_history(0);
                 let incr = files.add_incr_file(&log.names);
-                let (from, to) = (log.names.temporary_incr_path(), log.names.path(&incr));
+                let from = log.names.temporary_incr_path();
+                let to = log.names.path(&incr);
                 steps.push(DiskStep::Rename { from, to });
             }
             LogState::On => files.move_incr_files_to_history(1),

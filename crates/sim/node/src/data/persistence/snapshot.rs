@@ -209,7 +209,8 @@ impl Data {
 
     /// Whether a save point of the `save` setting is reached (RB-1).
     pub(super) fn is_save_due(&self, clock: Clock) -> bool {
-        let (snapshots, now_s) = (&self.persistence.snapshots, clock.cached_s());
+        let snapshots = &self.persistence.snapshots;
+        let now_s = clock.cached_s();
         let changes = self.unsaved_changes();
         let reached =
             |(seconds, least): &(u64, u64)| changes >= *least && now_s - snapshots.saved_s > *seconds as i64;
@@ -218,7 +219,8 @@ impl Data {
 
     /// The earliest Unix time in ms at which a save point can be reached without further writes.
     pub(crate) fn next_save_ms(&self) -> i64 {
-        let (saved_s, changes) = (self.persistence.snapshots.saved_s, self.unsaved_changes());
+        let saved_s = self.persistence.snapshots.saved_s;
+        let changes = self.unsaved_changes();
         let reached = self.settings.save.iter().filter(|(_, least)| changes >= *least);
         let due_s = reached.map(|(seconds, _)| saved_s.saturating_add(*seconds as i64)).min();
         due_s.unwrap_or(i64::MAX).saturating_mul(1000)
@@ -238,7 +240,8 @@ impl Data {
     /// Forks a child that saves an RDB snapshot (RB-2).
     pub(in crate::data) fn start_bgsave(&mut self, cx: &mut Context<'_>) {
         let data = self.serialise_rdb(self.replication_position(), false, cx.clock);
-        let (since_s, size) = (cx.clock.now_s(), data.len() as u64 + self.keyspace.bulk().bytes);
+        let since_s = cx.clock.now_s();
+        let size = data.len() as u64 + self.keyspace.bulk().bytes;
         let snapshots = &mut self.persistence.snapshots;
         snapshots.begun += 1;
         snapshots.tried_s = since_s;
@@ -285,7 +288,8 @@ impl Data {
 
     /// Saves an RDB snapshot in the foreground: the process waits for the disk.
     pub(super) fn save_in_foreground(&mut self, purpose: SavePurpose, bytes: Bytes, cx: &mut Context<'_>) {
-        let (changes, size) = (self.execution.dirty, bytes.len() as u64 + self.keyspace.bulk().bytes);
+        let changes = self.execution.dirty;
+        let size = bytes.len() as u64 + self.keyspace.bulk().bytes;
         self.persistence.snapshots.writing = Some(Writing { changes, size, purpose });
         let steps = with_bulk(self.rdb_save_steps(TEMPORARY, bytes), self.keyspace.bulk());
         let job =

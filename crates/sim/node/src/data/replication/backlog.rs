@@ -99,7 +99,8 @@ impl Backlog {
 
     /// Returns the number of items recounted.
     pub(super) fn assert_bookkeeping(&self, offset: Offset) -> usize {
-        let (mut recounted, mut blocks) = (self.start, self.blocks.iter().peekable());
+        let mut recounted = self.start;
+        let mut blocks = self.blocks.iter().peekable();
         for (end, command) in &self.commands {
             recounted = recounted.plus(command.resp_len());
             assert_eq!(*end, recounted, "the offset of a command in the backlog");

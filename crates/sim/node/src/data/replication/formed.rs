@@ -35,7 +35,8 @@ impl Data {
         port: u16,
         clock: Clock,
     ) {
-        let (offset, now_s) = (self.replication.offset, clock.cached_s());
+        let offset = self.replication.offset;
+        let now_s = clock.cached_s();
         let replica = AttachedReplica::new_online(remote.ip().to_string(), port, offset, now_s);
         self.replication.replicas.insert(connection, replica);
         self.replication.refresh_good_replicas(clock, &self.settings);

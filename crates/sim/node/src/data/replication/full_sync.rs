@@ -131,7 +131,8 @@ impl Data {
     /// Forks the snapshot child, and assigns its snapshot to all waiting replicas.
     fn start_full_sync(&mut self, host: &dyn DataHost, cx: &mut Context<'_>) {
         let bulk = self.keyspace.bulk();
-        let (length, keys) = (FRAME + self.keyspace.snapshot_len(), self.keyspace.total_keys() + bulk.items);
+        let length = FRAME + self.keyspace.snapshot_len();
+        let keys = self.keyspace.total_keys() + bulk.items;
         let snapshot = Arc::new(Snapshot {
             made_by: self.behaviour.version,
             written_as: self.rdb_format_for_replicas(),
@@ -225,7 +226,8 @@ impl Replication {
         (replica.state, replica.sent) = (ReplicaState::WaitsForEnd, snapshot.offset);
         replica.wrote_s = cx.clock.cached_s();
         self.needs_select = true;
-        let (id, offset) = (snapshot.id, snapshot.offset);
+        let id = snapshot.id;
+        let offset = snapshot.offset;
         cx.emit(Event::FullResync { offset });
         if !replica.sync_options.is_old {
             let reply = Reply::simple(format!("FULLRESYNC {id} {offset}"));

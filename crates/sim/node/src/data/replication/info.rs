@@ -23,7 +23,8 @@ impl Data {
     }
 
     fn format_master_link_lines(&self, master: SocketAddr, clock: Clock) -> String {
-        let (replication, now_s) = (&self.replication, clock.cached_s());
+        let replication = &self.replication;
+        let now_s = clock.cached_s();
         let up = replication.link.is_up();
         let (status, last_io) = if up { ("up", now_s - replication.last_io_s) } else { ("down", -1) };
         let offset = self.replica_offset();
@@ -69,7 +70,8 @@ impl Data {
         if !self.behaviour.has(Change::InfoCountsSyncAttempts) {
             return String::new();
         }
-        let (statistics, now_s) = (&self.replication.link_statistics, clock.cached_s());
+        let statistics = &self.replication.link_statistics;
+        let now_s = clock.cached_s();
         let down = format!("total_disconnect_time_sec:{}\r\n", statistics.total_down_s(now_s));
         if !self.replication.link.is_up() {
             return down;
@@ -95,7 +97,9 @@ impl Data {
         };
         for (index, (replica, state)) in attached.into_iter().enumerate() {
             let lag = if replica.is_online() { clock.cached_s() - replica.ack_s } else { 0 };
-            let (ip, port, offset) = (&replica.ip, replica.port, replica.ack);
+            let ip = &replica.ip;
+            let port = replica.port;
+            let offset = replica.ack;
             lines += &format!(
                 "slave{index}:ip={ip},port={port},state={state},offset={offset},lag={lag}{last_field}\r\n"
             );

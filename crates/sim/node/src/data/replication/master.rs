@@ -104,7 +104,8 @@ impl AttachedReplica {
 
     /// Creates an online replica that has acknowledged everything up to `offset`.
     pub(crate) fn new_online(ip: String, port: u16, offset: Offset, now_s: i64) -> AttachedReplica {
-        let (state, greeting) = (ReplicaState::Online, AttachedReplica::greeting(ip, now_s));
+        let state = ReplicaState::Online;
+        let greeting = AttachedReplica::greeting(ip, now_s);
         AttachedReplica { state, port, ack: offset, sent: offset, ..greeting }
     }
 
@@ -159,7 +160,8 @@ impl Data {
     }
 
     fn drop_silent_replicas(&mut self, host: &mut dyn DataHost, cx: &mut Context<'_>) {
-        let (now_s, timeout) = (cx.clock.cached_s(), self.settings.repl_timeout);
+        let now_s = cx.clock.cached_s();
+        let timeout = self.settings.repl_timeout;
         let streamed = self.replication.full_sync.as_ref().is_some_and(|sync| sync.snapshot.streamed);
         let silent = |replica: &AttachedReplica| match replica.state {
             ReplicaState::Online => !replica.sync_options.is_old && now_s - replica.ack_s > timeout,
@@ -454,7 +456,8 @@ impl Data {
 
     /// Whether writes are refused because `min-replicas-to-write` is not met (RP-23).
     pub(crate) fn lacks_good_replicas(&self) -> bool {
-        let (needed, max_lag) = (self.settings.min_replicas_to_write, self.settings.min_replicas_max_lag);
+        let needed = self.settings.min_replicas_to_write;
+        let max_lag = self.settings.min_replicas_max_lag;
         needed > 0 && max_lag > 0 && self.replication.good_replicas < needed as usize
     }
 }

@@ -94,7 +94,8 @@ impl Data {
         let limits = self.settings.client_output_buffer_limit.replica;
         let hard = if limits.hard == 0 { u64::MAX } else { limits.hard.max(self.settings.repl_backlog_size) };
         let soft = if limits.soft == 0 { u64::MAX } else { limits.soft };
-        let (end, now_s) = (self.replication.offset, cx.clock.cached_s());
+        let end = self.replication.offset;
+        let now_s = cx.clock.cached_s();
         let mut dropped = Vec::new();
         for (connection, replica) in &mut self.replication.replicas {
             let buffered = if replica.has_output_buffer() { bytes_between(replica.sent, end) } else { 0 };
@@ -129,7 +130,8 @@ impl Data {
 
 impl Replication {
     fn send_stream(&mut self, cx: &mut Context<'_>) {
-        let (end, now_s) = (self.offset, cx.clock.cached_s());
+        let end = self.offset;
+        let now_s = cx.clock.cached_s();
         let Some(backlog) = &self.backlog else { return };
         let mut shared: Option<(Offset, Arc<StreamChunk>)> = None;
         for (connection, replica) in &mut self.replicas {
@@ -157,7 +159,8 @@ impl Replication {
     }
 
     fn trim_backlog(&mut self, settings: &Settings) {
-        let (end, limit) = (self.offset, settings.repl_backlog_size);
+        let end = self.offset;
+        let limit = settings.repl_backlog_size;
         let replicas = self.replicas.values().filter(|replica| replica.has_output_buffer());
         let needed = replicas.map(|replica| replica.sent).min().unwrap_or(end);
         if let Some(backlog) = &mut self.backlog {

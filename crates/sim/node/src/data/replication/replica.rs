@@ -177,7 +177,8 @@ impl Data {
             _ => return self.close_master_link(ReplicationDown::Refused, cx),
         };
         let mut words = text.split_whitespace();
-        let (word, id) = (words.next(), words.next().and_then(ReplicationId::parse));
+        let word = words.next();
+        let id = words.next().and_then(ReplicationId::parse);
         let offset = words.next().and_then(|text| text.parse().ok()).map(Offset);
         if word == Some("FULLRESYNC") {
             self.replication.incoming = Some(Incoming::new(id.zip(offset)));
@@ -259,7 +260,8 @@ impl Data {
     /// client port.
     fn send_auth_and_replconf(&mut self, address: SocketAddr, port: u16, me: NodeId, cx: &mut Context<'_>) {
         let mut commands = Vec::new();
-        let (user, password) = (self.settings.masteruser.as_str(), self.settings.masterauth.as_str());
+        let user = self.settings.masteruser.as_str();
+        let password = self.settings.masterauth.as_str();
         let has_password = !password.is_empty();
         if has_password {
             let words: Vec<&str> =
@@ -310,7 +312,8 @@ impl Data {
     /// Handles the loss of the replication link (RP-11, RP-13). Caches the offset and reconnects: at once if the link
     /// was up or in a transfer, and otherwise in the next cron.
     pub(super) fn handle_master_link_loss(&mut self, why: ReplicationDown, cx: &mut Context<'_>) {
-        let (was_up, in_transfer) = (self.replication.link.is_up(), self.replication.link.is_in_transfer());
+        let was_up = self.replication.link.is_up();
+        let in_transfer = self.replication.link.is_in_transfer();
         let Some(address) = self.replication.link.address() else { return };
         self.replication.link = MasterLink::Connect(address);
         if was_up {

@@ -32,7 +32,8 @@ impl Data {
         let length = file.len() as u64;
         // The file was readable, so it counts as made by this node's own version.
         let made_by = self.behaviour.version;
-        let (created_s, open_slots) = (loaded.aux.created_s, loaded.aux.open_slots);
+        let created_s = loaded.aux.created_s;
+        let open_slots = loaded.aux.open_slots;
         let written_as = made_by;
         let snapshot = Snapshot {
             made_by,

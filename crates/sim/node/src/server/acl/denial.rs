@@ -66,7 +66,8 @@ impl Denial {
 
     /// The explanation that ACL DRYRUN returns.
     pub(crate) fn dry_run_text(&self) -> String {
-        let (object, kind) = (String::from_utf8_lossy(&self.object), self.reason.name());
+        let object = String::from_utf8_lossy(&self.object);
+        let kind = self.reason.name();
         let user = self
             .user
             .as_ref()

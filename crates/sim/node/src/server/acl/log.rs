@@ -50,7 +50,8 @@ impl AclLog {
     /// Adds a refusal, and drops the oldest entries above `most`.
     pub(crate) fn add(&mut self, refusal: Refusal, at_ms: i64, most: i64) {
         let is_same = |entry: &AclLogEntry| {
-            let (known, new) = (&entry.refusal, &refusal);
+            let known = &entry.refusal;
+            let new = &refusal;
             (known.reason, known.context, &known.object, &known.user)
                 == (new.reason, new.context, &new.object, &new.user)
                 && at_ms - entry.at_ms <= JOINED_MS

@@ -186,7 +186,8 @@ impl Selector {
             let exists = Releases::of(self.version.version()).iter().any(|release| release.has_command(name));
             return if exists { Ok(()) } else { Err(RuleError::Unknown) };
         };
-        let (second, more) = (parts.next(), parts.next());
+        let second = parts.next();
+        let more = parts.next();
         let command = match second {
             None => command,
             Some(_) if more.is_some() && is_allowed => return Err(RuleError::FirstWordOfSubcommand),

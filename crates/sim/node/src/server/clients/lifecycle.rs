@@ -75,7 +75,8 @@ impl Server {
 
     #[inline(never)]
     fn close_clients_beyond_timeout(&mut self, parts: &mut LowerParts<'_>, cx: &mut Context<'_>) {
-        let (limit, now_s) = (i64::from(self.settings.timeout), cx.clock.cached_s());
+        let limit = i64::from(self.settings.timeout);
+        let now_s = cx.clock.cached_s();
         let is_idle = |connection: &ConnectionId, session: &Session| {
             let may_be_silent = session.blocked.is_some()
                 || !session.subscribed.is_empty()

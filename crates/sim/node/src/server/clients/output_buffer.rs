@@ -84,7 +84,8 @@ impl Server {
         data: &Data,
         clock: Clock,
     ) -> bool {
-        let (now_s, is_replica) = (clock.cached_s(), data.replication().is_attached(connection));
+        let now_s = clock.cached_s();
+        let is_replica = data.replication().is_attached(connection);
         let Some(session) = self.clients.session_mut(connection) else { return false };
         (session.output.unsent, session.output.fresh, session.output.is_of_real_client) = (bytes, 0, true);
         let limit = session.output_limit(&self.settings).filter(|_| !is_replica);
@@ -107,7 +108,8 @@ impl Server {
     /// Sends a reply, unless that would exceed the client's output buffer limit: then the client is marked for closing.
     #[inline(never)]
     pub(crate) fn send_reply(&mut self, connection: ConnectionId, reply: Reply, cx: &mut Context<'_>) {
-        let (clock, input_bytes) = (cx.clock, self.stats.input_bytes);
+        let clock = cx.clock;
+        let input_bytes = self.stats.input_bytes;
         let Some(session) = self.clients.session_mut(connection) else { return };
         if let Some(limit) = session.output_limit(&self.settings) {
             if session.output.has_overflowed {

@@ -27,11 +27,15 @@ impl Server {
     pub(super) fn record_sizes(&mut self, sent: SentCommand<'_>, reply: Option<&Reply>, clock: Clock) {
         let SentCommand { connection, declaration, command } = sent;
         let is_exempt = declaration.flags.any(Flags::SKIP_SLOWLOG) || self.scripts.protocol().is_some();
-        let Some(session) = self.clients.session(connection).filter(|_| !is_exempt) else { return };
+        let Some(session) = self.clients.session(connection) else { return };
+        if is_exempt {
+            return;
+        }
         let protocol = if session.protocol == 3 { RespVersion::Resp3 } else { RespVersion::Resp2 };
         // A queued command was received earlier, so Valkey does not count its size when EXEC runs it.
         let request_bytes = if self.is_in_exec_or_script() { 0 } else { command.resp_len() };
-        let (settings, now_s) = (&self.settings, clock.cached_s());
+        let settings = &self.settings;
+        let now_s = clock.cached_s();
         let record = |log: &mut SlowLog, bytes: u64, threshold: i64, most: i64| {
             if threshold >= 0 && bytes.cast_signed() >= threshold && most > 0 {
                 log.add(command, (session.remote.to_string(), session.name.clone()), (now_s, bytes), most);

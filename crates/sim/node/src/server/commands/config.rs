@@ -43,7 +43,10 @@ impl Server {
                 let known = found.iter().any(|(other, _)| other.eq_ignore_ascii_case(&name));
                 let directive = Settings::directive_in(Release::of_model(self.version()), &name);
                 let is_readable = directive.is_some_and(|directive| !directive.is_only_in_files());
-                if let Some(value) = self.settings.get(&name).filter(|_| is_readable && !known) {
+                if let Some(value) = self.settings.get(&name)
+                    && is_readable
+                    && !known
+                {
                     found.push((name, value));
                 }
             }
@@ -91,7 +94,8 @@ impl Server {
             let why = "Unable to listen on this port. Check server logs.";
             Err(Reply::err(format_args!("CONFIG SET failed (possibly related to argument '{name}') - {why}")))
         };
-        let (from, to) = (self.settings.port, changed.port);
+        let from = self.settings.port;
+        let to = changed.port;
         if changed.tls_port != self.settings.tls_port {
             return refuse("tls-port");
         }

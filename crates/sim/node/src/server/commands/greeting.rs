@@ -91,7 +91,8 @@ impl Server {
 
     fn build_hello_reply(&mut self, connection: ConnectionId, version: Option<i64>, data: &Data) -> Reply {
         let role = if data.is_replicating() { "replica" } else { "master" };
-        let (mut protocol, mut id) = (2, 0);
+        let mut protocol = 2;
+        let mut id = 0;
         if let Some(session) = self.clients.session_mut(connection) {
             session.protocol = version.unwrap_or(session.protocol);
             (protocol, id) = (session.protocol, session.id as i64);
@@ -168,7 +169,8 @@ impl Server {
             .map(|session| self.format_client_line(connection, session, parts, cx))
             .unwrap_or_default();
         let refusal = Refusal { reason, context, object: object.into(), user: user.into(), client };
-        let (now_ms, most) = (cx.clock.cached_ms, self.settings.acllog_max_len);
+        let now_ms = cx.clock.cached_ms;
+        let most = self.settings.acllog_max_len;
         self.acl.log.add(refusal, now_ms, most);
     }
 

@@ -62,7 +62,8 @@ impl Server {
     pub(crate) fn hotkeys_get(&self, cluster: &Cluster, clock: Clock) -> Reply {
         let Some(session) = self.hot_keys.as_deref() else { return Reply::Null };
         let HotKeyOptions { tracks_cpu, tracks_net, sample_ratio, ref slots, .. } = session.options;
-        let (now_ms, has_slots) = (clock.cached_ms, slots.is_some());
+        let now_ms = clock.cached_ms;
+        let has_slots = slots.is_some();
         let has_samples = has_slots && sample_ratio > 1;
         let number = |number: u64| Reply::Integer(number.cast_signed());
         let fields = [
@@ -101,7 +102,8 @@ impl Server {
 }
 
 fn shard_slots(cluster: &Cluster) -> SlotSet {
-    let (master, mut slots) = (cluster.my_master().unwrap_or(cluster.me()), SlotSet::empty());
+    let master = cluster.my_master().unwrap_or(cluster.me());
+    let mut slots = SlotSet::empty();
     Slot::all()
         .filter(|slot| cluster.owner_of(*slot) == Some(master))
         .for_each(|slot| _ = slots.insert(slot));
@@ -166,7 +168,8 @@ fn parse_metrics(command: &Command) -> Result<(HotKeyOptions, usize), Reply> {
         times @ 0..=1 => Ok(times == 1),
         _ => Err(Reply::err(format_args!("METRICS {} defined more than once!", metric.to_uppercase()))),
     };
-    let (tracks_cpu, tracks_net) = (is_named("cpu")?, is_named("net")?);
+    let tracks_cpu = is_named("cpu")?;
+    let tracks_net = is_named("net")?;
     if !tracks_cpu && !tracks_net {
         return Err(Reply::err("METRICS no valid metrics passed. Supported: CPU|NET"));
     }

@@ -119,7 +119,9 @@ impl Server {
     fn format_keyspace_section(&self, data: &Data, clock: Clock) -> String {
         let mut text = String::new();
         for database in data.keyspace().databases().filter(|database| !database.is_empty()) {
-            let (id, keys, expires) = (database.id(), database.len(), database.expiring_len());
+            let id = database.id();
+            let keys = database.len();
+            let expires = database.expiring_len();
             // A TTL can be as large as an i64, so the sum needs 128 bits.
             let left = |at: i64| i128::from(at.saturating_sub(clock.cached_ms).max(0));
             let left: i128 = database.expiry_times().map(left).sum();

@@ -94,9 +94,12 @@ impl Server {
             Err(error) => return Some(error),
         };
         let reply = data.execute(run, declaration.flags.any(Flags::READONLY), command, cx.clock);
-        let Some(until_ms) = until_ms.filter(|_| is_null(&reply) && !self.is_in_exec_or_script()) else {
+        let Some(until_ms) = until_ms else {
             return Some(reply);
         };
+        if !is_null(&reply) || self.is_in_exec_or_script() {
+            return Some(reply);
+        }
         let keys = declaration.keys.of(command).map(Bytes::from).collect::<Vec<_>>().into_iter();
         let keys = keys.map(|key| (key.clone(), data.watch(&key))).collect();
         let wait = KeyWait {
@@ -137,7 +140,8 @@ impl Server {
     /// The changed keys of the blocked clients, in the order of service. A list or a sorted set becomes ready when it
     /// is created, so older keys come first, and deleted ones last.
     fn changed_keys(&self, data: &Data) -> Vec<ChangedKey> {
-        let (keyspace, mut changed) = (data.keyspace(), Vec::new());
+        let keyspace = data.keyspace();
+        let mut changed = Vec::new();
         for KeyWait { connection, declaration, database, keys, .. } in self.clients.key_waits.all() {
             let is_move = matches!(declaration.name, "blmove" | "brpoplpush");
             for (index, (key, seen)) in keys.iter().enumerate() {
@@ -145,7 +149,9 @@ impl Server {
                     let number = keyspace.creation_number(*database, key);
                     // A move waits for its source; its destination gives it no place in the queue.
                     let rank = number.filter(|_| !(is_move && index > 0)).unwrap_or(u64::MAX);
-                    let (connection, database, key) = (*connection, *database, key.clone());
+                    let connection = *connection;
+                    let database = *database;
+                    let key = key.clone();
                     changed.push(ChangedKey { rank, number, connection, database, key });
                 }
             }

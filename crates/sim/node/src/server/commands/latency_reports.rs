@@ -34,7 +34,8 @@ impl Server {
 
     /// LATENCY GRAPH: one bar for each sample, oldest first.
     pub(crate) fn latency_graph(&self, command: &Command, clock: Clock) -> ReplyResult {
-        let (event, now_s) = (text(command, 2), clock.cached_s());
+        let event = text(command, 2);
+        let now_s = clock.cached_s();
         let Some(samples) = self.latencies.get(event.as_str()) else {
             return Err(Reply::err(format_args!(
                 "No samples available for event '{}'",
@@ -54,7 +55,8 @@ impl Server {
 fn summarize_event(event: &str, samples: &EventSamples) -> String {
     let durations = samples.samples.iter().map(|(_, ms)| *ms);
     let count = durations.len() as i64;
-    let (least, most) = (durations.clone().min().unwrap_or(0), durations.clone().max().unwrap_or(0));
+    let least = durations.clone().min().unwrap_or(0);
+    let most = durations.clone().max().unwrap_or(0);
     let mean = durations.sum::<i64>() / count.max(1);
     format!(
         "{event}: samples {count}, min {least} ms, mean {mean} ms, max {most} ms, max since reset {} ms\n",

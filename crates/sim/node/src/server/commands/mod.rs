@@ -152,7 +152,8 @@ impl Server {
         cx: &mut Context<'_>,
     ) -> Call<'a> {
         let SentCommand { connection, declaration, command } = sent;
-        let (keys_before, changes_before) = (data.keyspace().total_keys_with_bulk(), data.changes());
+        let keys_before = data.keyspace().total_keys_with_bulk();
+        let changes_before = data.changes();
         data.seed_lfu_increments(cx);
         if declaration.flags.any(Flags::CHANCE) {
             data.seed_random_picks(cx.chance.bits());
@@ -210,7 +211,8 @@ impl Server {
             && declaration.is_data_write()
             && self.clients.are_writes_recorded(connection)
         {
-            let (key, keyspace) = (declaration.keys.of(command).next(), parts.data.keyspace());
+            let key = declaration.keys.of(command).next();
+            let keyspace = parts.data.keyspace();
             let gone = keys_before.saturating_sub(keyspace.total_keys_with_bulk());
             let ends = key.and_then(|key| keyspace.get(key)?.expires_at_ms).is_some();
             cx.emit(Event::KeysChanged { slot: key.map(key_slot), gone, ends });
@@ -231,8 +233,8 @@ impl Server {
         cx: &mut Context<'_>,
     ) {
         parts.data.end_execution(cx);
-        let (offset, reads_count) =
-            (parts.data.replication().offset(), !self.has(Change::WaitCountsOwnWrites));
+        let offset = parts.data.replication().offset();
+        let reads_count = !self.has(Change::WaitCountsOwnWrites);
         if let Some(session) = self.clients.session_mut(connection)
             && (reads_count || offset != session.offset_before_command)
         {

@@ -48,11 +48,13 @@ impl Server {
     /// Records a command's duration in µs for INFO, the slow log and the latency monitor.
     pub(in crate::server) fn record_duration(&mut self, sent: SentCommand<'_>, micros: u64, clock: Clock) {
         let SentCommand { connection, declaration, command } = sent;
-        let (threshold, now_s) = (self.settings.slowlog_log_slower_than, clock.cached_s());
+        let threshold = self.settings.slowlog_log_slower_than;
+        let now_s = clock.cached_s();
         if micros > 0 {
             self.count_duration_for_slot(micros);
             self.count_duration_for_hot_keys(micros, clock);
-            let (ms, limit_ms) = (micros.div_ceil(1000) as i64, self.settings.latency_monitor_threshold);
+            let ms = micros.div_ceil(1000) as i64;
+            let limit_ms = self.settings.latency_monitor_threshold;
             self.stats.record_duration(declaration.name, micros);
             if limit_ms > 0 && ms >= limit_ms {
                 let is_fast = declaration.flags.any(Flags::FAST);

@@ -138,8 +138,8 @@ impl Server {
         let Some(transaction) = &session.transaction else {
             return Some(Reply::err("EXEC without MULTI"));
         };
-        let (aborted, overtaken) =
-            (transaction.aborted, self.has_watched_key_changed_or_expired(&session.watched, data, cx.clock));
+        let aborted = transaction.aborted;
+        let overtaken = self.has_watched_key_changed_or_expired(&session.watched, data, cx.clock);
         let transaction = self.end_transaction(connection, data)?;
         if aborted {
             let text = "EXECABORT Transaction discarded because of previous errors.";

@@ -148,7 +148,8 @@ impl Server {
         data: &mut Data,
     ) {
         data.replicate_command(command.clone());
-        let (offset, replicas) = (data.replication().offset(), replicas as i64);
+        let offset = data.replication().offset();
+        let replicas = replicas as i64;
         let wait = AckWait { purpose: AckPurpose::Command, offset, replicas, until_ms };
         if let Some(session) = self.clients.session_mut(connection) {
             session.waiting.push_front(command.clone());

@@ -50,7 +50,8 @@ impl Server {
     /// The BUSY error for a command that arrives while a script is suspended; `None` if no script is.
     #[inline]
     pub(crate) fn busy_error(&self) -> Option<Reply> {
-        let (kind, server) = (self.scripts.waiting.as_ref()?.kind(), wording::BUSY_SERVER);
+        let kind = self.scripts.waiting.as_ref()?.kind();
+        let server = wording::BUSY_SERVER;
         Some(Reply::error(format!(
             "BUSY {} is busy running a script. You can only call {kind} KILL or SHUTDOWN NOSAVE.",
             server.of(self.version())

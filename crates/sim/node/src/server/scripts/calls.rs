@@ -97,7 +97,8 @@ impl Server {
     }
 
     fn is_time_slice_over(&self, script: &RunningScript) -> bool {
-        let (clock, settings) = (&script.clock, &self.settings);
+        let clock = &script.clock;
+        let settings = &self.settings;
         if script.stacks.is_some() {
             return clock.is_time_slice_over();
         }

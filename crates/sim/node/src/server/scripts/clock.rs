@@ -109,7 +109,8 @@ mod tests {
     #[test]
     fn a_loop_that_writes_until_a_deadline_needs_few_iterations_cm_32() {
         let iterations_in = |seconds: u64| {
-            let (mut clock, mut iterations) = (ScriptClock::default(), 0);
+            let mut clock = ScriptClock::default();
+            let mut iterations = 0;
             while clock.elapsed_micros() < seconds * 1_000_000 {
                 clock.count_command(0);
                 clock.count_poll();

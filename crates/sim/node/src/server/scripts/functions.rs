@@ -139,7 +139,8 @@ impl Server {
     }
 
     pub(crate) fn function_list(&self, command: &Command, data: &Data) -> ReplyResult {
-        let (mut pattern, mut with_code) = (None, false);
+        let mut pattern = None;
+        let mut with_code = false;
         let mut at = 2;
         while at < command.len() {
             if !with_code && command.is(at, "WITHCODE") {
@@ -176,7 +177,9 @@ impl Server {
 
     pub(crate) fn function_stats(&self) -> ReplyResult {
         let running = self.describe_running_function();
-        if let Some(busy) = self.busy_error().filter(|_| running == Reply::Null) {
+        if let Some(busy) = self.busy_error()
+            && running == Reply::Null
+        {
             return Err(busy);
         }
         let known = &self.scripts.functions;

@@ -71,15 +71,16 @@ pub(super) fn call(
     name: &str,
     words: &ScriptArguments,
 ) -> mlua::Result<Reply> {
-    let (lua, registrations) = (&interpreter.lua, Registrations::default());
+    let lua = &interpreter.lua;
+    let registrations = Registrations::default();
     lua.scope(|scope| {
         let mut functions = match load(interpreter, code, scope, &registrations)? {
             Ok(functions) => functions,
             Err(error) => return Ok(error),
         };
         let Some((_, function)) = functions.remove(name) else { return Ok(unknown_function()) };
-        let (keys, others) =
-            (create_string_array(lua, words.keys())?, create_string_array(lua, words.argv())?);
+        let keys = create_string_array(lua, words.keys())?;
+        let others = create_string_array(lua, words.argv())?;
         let outcome = interpreter.run((function, keys, others))?;
         Ok(outcome_to_reply(outcome, (name, LIBRARY), interpreter))
     })
@@ -163,7 +164,9 @@ impl Registration {
     }
 
     fn parse_named_arguments(named: &Table) -> Result<Registration, String> {
-        let (mut name, mut callback, mut registered) = (None, None, Registered::default());
+        let mut name = None;
+        let mut callback = None;
+        let mut registered = Registered::default();
         for (key, value) in named.pairs::<Value, Value>().filter_map(Result::ok) {
             let key = string_bytes(&key).ok_or("named argument key given to @ is not a string")?;
             let wrong = |what: &str, kind: &str| Err(format!("{what} argument given to @ must be a {kind}"));

@@ -30,8 +30,11 @@ pub(super) fn compile(code: &[u8]) -> Result<Compiled, Reply> {
 /// Starts a script on the caller's stack, where nearly all scripts finish. Returns `None` if it has to wait: the
 /// attempt is then abandoned, and [`resume`] replays it.
 pub(super) fn start(run: &mut ScriptRun<'_>) -> Option<Reply> {
-    let (version, random, memory) = (run.script.version, run.lua.random, run.script.memory);
-    let (code, arguments) = (run.script.code.clone(), run.script.arguments.clone());
+    let version = run.script.version;
+    let random = run.lua.random;
+    let memory = run.script.memory;
+    let code = run.script.code.clone();
+    let arguments = run.script.arguments.clone();
     let attempt = |interpreter: &Interpreter, run: &mut ScriptRun<'_>| {
         let mut waits = false;
         let result = execute(interpreter, (&code, &arguments), random, memory, &mut |request| {
@@ -71,7 +74,9 @@ pub(super) fn resume(run: &mut ScriptRun<'_>) -> Option<Reply> {
         Err(error) => return Some(error),
     };
     let result = script.run(|request| (run.ask)(run.script, request));
-    if let Some(store) = run.script.stacks.filter(|_| result.is_none()) {
+    if let Some(store) = run.script.stacks
+        && result.is_none()
+    {
         run.script.stack.keep(store, Box::new(script));
         run.script.record.drop_if_large();
     }
@@ -89,8 +94,11 @@ fn start_on_new_stack(run: &mut ScriptRun<'_>) -> Result<StackedScript, Reply> {
             "rcsim cannot continue a script in a copy of the gateway after 64 MiB of replies",
         ));
     }
-    let (version, random, memory) = (run.script.version, run.lua.random, run.script.memory);
-    let (code, arguments) = (run.script.code.clone(), run.script.arguments.clone());
+    let version = run.script.version;
+    let random = run.lua.random;
+    let memory = run.script.memory;
+    let code = run.script.code.clone();
+    let arguments = run.script.arguments.clone();
     let script = StackedScript::new(move |ask| match Interpreter::new(code.kind(), version) {
         Ok(interpreter) => execute(&interpreter, (&code, &arguments), random, memory, ask),
         Err(error) => (lua_error_to_reply(&error), random),

@@ -106,7 +106,8 @@ impl Server {
             return Err(refusal);
         }
         self.note_script_keys(arguments.keys());
-        let (session, slot) = (self.clients.session(connection), arguments.keys().next().map(key_slot));
+        let session = self.clients.session(connection);
+        let slot = arguments.keys().next().map(key_slot);
         Ok(RunningScript {
             connection,
             version: self.version(),
@@ -188,7 +189,8 @@ impl Server {
         if script.clock.is_instant() {
             return;
         }
-        let (command, micros) = (&script.arguments.command, script.clock.elapsed_micros());
+        let command = &script.arguments.command;
+        let micros = script.clock.elapsed_micros();
         if !script.has_waited {
             // EVAL itself is still running, and records this as its own duration.
             self.slept_us = micros;

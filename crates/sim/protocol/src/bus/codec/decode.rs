@@ -31,7 +31,8 @@ const TYPE_END: usize = 14;
 pub fn frame_len(bytes: &[u8]) -> Result<Option<u32>, FrameError> {
     let Some((head, _)) = bytes.split_first_chunk::<8>() else { return Ok(None) };
     let [a, b, c, d, length @ ..] = *head;
-    let (signature, length) = ([a, b, c, d], u32::from_be_bytes(length));
+    let signature = [a, b, c, d];
+    let length = u32::from_be_bytes(length);
     if signature != SIGNATURE {
         return Err(FrameError::Signature(signature));
     }
@@ -243,7 +244,8 @@ impl RawEntry {
     }
 
     fn interned(self, registry: &mut Registry) -> GossipEntry {
-        let (node, address) = (registry.node(self.node), registry.address(self.address));
+        let node = registry.node(self.node);
+        let address = registry.address(self.address);
         GossipEntry {
             card: registry.card(Card { node, address, flags: self.flags }),
             ping_sent: self.ping_sent,
@@ -260,7 +262,8 @@ fn read_extensions(header: &RawHeader, reader: &mut PacketReader<'_>) -> Result<
     if header.message_flags & EXT_DATA == 0 && header.extensions > 0 {
         return Err(DecodeError::UnflaggedExtensions(header.extensions));
     }
-    let (mut hostname, mut later) = (None, Extensions::default());
+    let mut hostname = None;
+    let mut later = Extensions::default();
     let mut announced = AnnouncedNames::default();
     for _ in 0..header.extensions {
         let length = reader.u32()?;

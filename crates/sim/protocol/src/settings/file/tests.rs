@@ -13,7 +13,8 @@ fn start(text: &str, arguments: &[&str]) -> Result<Settings, LineError> {
 fn start_as(release: Release, text: &str, arguments: &[&str]) -> Result<Settings, LineError> {
     let arguments: Vec<String> = arguments.iter().map(ToString::to_string).collect();
     let whole = format!("{text}\n{}", lines_of_arguments(&arguments));
-    let (mut reader, mut settings) = (ConfigReader::new(Releases::only(release)), Settings::default());
+    let mut reader = ConfigReader::new(Releases::only(release));
+    let mut settings = Settings::default();
     for line in lines(&whole) {
         let words = reader.split(line.text)?;
         reader.take(&words, &mut settings)?;
@@ -33,7 +34,8 @@ fn value_with(text: &str, others: &[(&str, &str)], name: &str) -> String {
             }
         }
     }
-    let (mut reader, mut settings) = (ConfigReader::default(), Settings::default());
+    let mut reader = ConfigReader::default();
+    let mut settings = Settings::default();
     take(text, others, &mut reader, &mut settings);
     settings.get(name).expect("a directive")
 }

@@ -22,7 +22,8 @@ pub fn split(line: &str) -> Option<Vec<ConfigWord>> {
 pub(super) fn split_with(line: &str, joins_quotes: bool) -> Option<Vec<ConfigWord>> {
     // As for any function of C, a zero byte ends the line.
     let bytes = line.as_bytes().split(|byte| *byte == 0).next().unwrap_or_default();
-    let (mut words, mut splitter) = (Vec::new(), Splitter::new(bytes).joining_quotes(joins_quotes));
+    let mut words = Vec::new();
+    let mut splitter = Splitter::new(bytes).joining_quotes(joins_quotes);
     while let Some((text, at)) = splitter.next_text().ok()? {
         words.push(ConfigWord { text, at });
     }

@@ -35,7 +35,8 @@ impl Attempt {
         let mut flags = Flags::default();
         for (index, record) in run.records[..end].iter().enumerate().filter(|(_, it)| it.place == Some(place))
         {
-            let (event, master) = (&record.event, role.master());
+            let event = &record.event;
+            let master = role.master();
             let open = last.as_mut().filter(|attempt| attempt.closed.is_none());
             match open {
                 Some(attempt) if attempt.ends_with(event) => attempt.closed = Some(index),
@@ -58,7 +59,9 @@ impl Attempt {
     }
 
     fn begin(master: Option<NodeIx>, index: usize, event: &Event) -> Attempt {
-        let (first, reached, last) = (index, index, index);
+        let first = index;
+        let reached = index;
+        let last = index;
         let mut attempt =
             Attempt { master, first, reached, last, is_marked: false, is_manual: false, closed: None };
         attempt.add(index, event);

@@ -19,7 +19,10 @@ pub(super) fn explain<'a>(
     let Replica { run, place, .. } = replica;
     let is_too_old =
         matches!(run.records[blocked].event, Event::CannotFailover { why: CannotFailover::DataAge { .. } });
-    let Some(master) = attempt.master.filter(|_| is_too_old) else { return };
+    let Some(master) = attempt.master else { return };
+    if !is_too_old {
+        return;
+    }
     let Some(there) = run.place_of(master) else { return };
     let changes_link = |event: &Event| {
         matches!(
@@ -31,7 +34,8 @@ pub(super) fn explain<'a>(
         )
     };
     let Some(change) = run.last_at(place, 0..blocked, changes_link) else { return };
-    let (changed_ns, blocked_ns) = (run.records[change].at_ns, run.records[blocked].at_ns);
+    let changed_ns = run.records[change].at_ns;
+    let blocked_ns = run.records[blocked].at_ns;
     if matches!(run.records[change].event, Event::ReplicationUp { .. }) {
         // The link is open, and nothing comes through it.
         return found.records.extend(fault_between(run, blocked, &[place, there], blocked_ns));
@@ -47,7 +51,9 @@ pub(super) fn explain<'a>(
     let was_up_meanwhile = stopped.is_none_or(|stopped| run.records[stopped].at_ns > changed_ns + RETRY_NS);
     let states = run.states.at(place, blocked_ns).zip(run.states.at(there, blocked_ns));
     let mismatch = states.and_then(|(replica, master)| replica.password_mismatch(master));
-    if let Some(mismatch) = mismatch.filter(|_| was_up_meanwhile) {
+    if let Some(mismatch) = mismatch
+        && was_up_meanwhile
+    {
         return found.add(replica, Obstacle::Password { master, mismatch }, []);
     }
     let aborted = run.last_at(place, change..blocked, |event| matches!(event, Event::SyncAborted { .. }));

@@ -34,7 +34,8 @@ pub(super) fn explain<'a>(
     attempt: Option<&Attempt>,
     found: &mut Obstacles<'a>,
 ) {
-    let (run, record) = (replica.run, &replica.run.records[promotion]);
+    let run = replica.run;
+    let record = &replica.run.records[promotion];
     let (Some(winner), &Event::Promoted { cause, old_master: Some(master), .. }) =
         (record.place, &record.event)
     else {

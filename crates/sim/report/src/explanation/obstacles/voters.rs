@@ -17,7 +17,8 @@ pub(super) fn explain_missing_fail<'a>(replica: Replica<'a>, attempt: &Attempt, 
     let Replica { run, place, .. } = replica;
     let Some(master) = attempt.master else { return };
     let end = attempt.end(replica.end);
-    let (first_ns, end_ns) = (run.records[attempt.first].at_ns, attempt.end_ns(replica));
+    let first_ns = run.records[attempt.first].at_ns;
+    let end_ns = attempt.end_ns(replica);
     let places = (0..run.nodes.len() as u32).map(Place);
     let marked = places
         .filter_map(|place| open_flag(run, place, master, end))
@@ -64,7 +65,8 @@ pub(super) fn explain_election<'a>(
 ) {
     let Replica { run, place, .. } = replica;
     let Event::ElectionStarted { epoch, .. } = run.records[started].event else { return };
-    let (at_ns, end) = (run.records[started].at_ns, attempt.end(replica.end));
+    let at_ns = run.records[started].at_ns;
+    let end = attempt.end(replica.end);
     let refused = causality::refusals(run, started, replica.end);
     let counted: Vec<NodeIx> = run.records[started..end]
         .iter()
@@ -74,7 +76,8 @@ pub(super) fn explain_election<'a>(
         })
         .collect();
     let electorate = run.states.electorates(place, at_ns, at_ns).pop();
-    let (votes, needed) = (counted.len(), electorate.map(Electorate::needed));
+    let votes = counted.len();
+    let needed = electorate.map(Electorate::needed);
     found.add(
         replica,
         Obstacle::FewVotes { started, epoch, votes, needed, refusals: refused.clone() },

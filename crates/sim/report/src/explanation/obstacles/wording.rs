@@ -111,8 +111,11 @@ pub(super) enum Obstacle<'a> {
 impl Obstacle<'_> {
     /// The sentences that answer why the replica was not promoted.
     pub(super) fn long(&self, replica: Replica<'_>) -> Vec<String> {
-        let (run, name, names) = (replica.run, replica.name(), replica.names());
-        let (node, time) = (|node: &NodeIx| names.node(*node), |record: &usize| replica.time_of(*record));
+        let run = replica.run;
+        let name = replica.name();
+        let names = replica.names();
+        let node = |node: &NodeIx| names.node(*node);
+        let time = |record: &usize| replica.time_of(*record);
         vec![match self {
             Obstacle::Events(records) => return text::decided(run, records),
             Obstacle::Down(record) | Obstacle::NewIdentity(record) | Obstacle::Banned(record) => {
@@ -210,7 +213,8 @@ impl Obstacle<'_> {
     /// A clause with its setting and its fault; `None` if the obstacle only details another one, or is part of any failover.
     pub(super) fn short(&self, replica: Replica<'_>, master: Place) -> Option<Cause> {
         let Replica { run, place, from_ns, until_ns, .. } = replica;
-        let (name, of) = (replica.name(), run.names.place(master));
+        let name = replica.name();
+        let of = run.names.place(master);
         let silent = |voters: &[NodeIx], at_ns: u64| {
             let mut others = voters.iter().filter_map(|it| run.place_of(*it)).filter(|it| *it != master);
             others.find_map(|it| {
@@ -285,7 +289,8 @@ impl Obstacle<'_> {
 
 /// Why an election brought no promotion, and when the next one began (EL-6); `None` if it was won later, or had only begun.
 fn lost_election(replica: Replica<'_>, started: usize, refusals: &[usize]) -> Option<Cause> {
-    let (Replica { run, place, .. }, name) = (replica, replica.name());
+    let Replica { run, place, .. } = replica;
+    let name = replica.name();
     let at_ns = run.records[started].at_ns;
     let decides = |it: &Event| matches!(it, Event::ElectionStarted { .. } | Event::ElectionWon { .. });
     let next = run.first_at(place, started + 1..run.records.len(), decides).map(|it| &run.records[it]);
@@ -341,10 +346,8 @@ fn master_away(replica: Replica<'_>, master: Place, stop: usize, back: Option<us
     let Replica { run, place, until_ns, .. } = replica;
     let timeout = run.states.at(place, until_ns).map(|state| length(state.node_timeout_ms * 1_000_000));
     let timeout = timeout.map(|timeout| format!("; the node timeout is {timeout}")).unwrap_or_default();
-    let (host, outage) = (
-        run.names.place(master),
-        length(back.map_or(until_ns, |it| run.records[it].at_ns) - run.records[stop].at_ns),
-    );
+    let host = run.names.place(master);
+    let outage = length(back.map_or(until_ns, |it| run.records[it].at_ns) - run.records[stop].at_ns);
     match back {
         Some(_) => {
             format!("{host} stopped at {} and was back after {outage}{timeout}", replica.time_of(stop))
@@ -371,7 +374,8 @@ fn absences(replica: Replica<'_>, electorate: &Electorate, voters: &[NodeIx]) ->
 }
 
 fn nodes(replica: Replica<'_>, nodes: &[NodeIx]) -> String {
-    let (mut nodes, names) = (nodes.to_vec(), replica.names());
+    let mut nodes = nodes.to_vec();
+    let names = replica.names();
     nodes.shared_sort_by_key(|node| replica.run.place_of(*node));
     shortened_list(nodes.iter().map(|node| names.node(*node)).collect())
 }

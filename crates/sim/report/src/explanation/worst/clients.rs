@@ -42,7 +42,8 @@ fn failing(run: RecordedRun<'_>) -> Option<Incident> {
     let own = || run.summary.client_failures.iter().filter(is_own);
     let failure = own().max_by_key(|it| (it.last_ns.saturating_sub(start_ns(it)) / SECOND_NS, it.count))?;
     let alike = || own().filter(|it| it.client == failure.client && it.why == failure.why);
-    let (from_ns, until_ns) = (alike().map(start_ns).min()?, alike().map(|it| it.last_ns).max()?);
+    let from_ns = alike().map(start_ns).min()?;
+    let until_ns = alike().map(|it| it.last_ns).max()?;
     let client = run.names.client(failure.client);
     let fails_to_the_end = Impact::of(run.summary)
         .failing_clients
@@ -90,8 +91,12 @@ fn failing(run: RecordedRun<'_>) -> Option<Incident> {
 }
 
 pub(super) fn stale_reads(run: RecordedRun<'_>) -> Option<Incident> {
-    let (count, stalest_ns) = (run.clients.stale_reads, run.clients.stalest_ns);
-    let reader = values(run)?.clients.iter().position(|it| it.reads_from_replicas).filter(|_| count > 0)?;
+    let count = run.clients.stale_reads;
+    let stalest_ns = run.clients.stalest_ns;
+    let reader = values(run)?.clients.iter().position(|it| it.reads_from_replicas)?;
+    if count <= 0 {
+        return None;
+    }
     let text =
         format!("{} reads from replicas, and replication is asynchronous", run.names.client(reader as u32));
     let effect = format!(
@@ -145,10 +150,8 @@ fn slow(run: RecordedRun<'_>) -> Option<Incident> {
     let is_master = |place: Place| run.states.at(place, run.sim_ns).is_some_and(|state| state.has_slots);
     let blocks = BlockGroup::largest(&run, &is_master, 0..=run.sim_ns)
         .filter(|it| (it.longest_ns / 2..=it.total_ns * 2).contains(&slowest_ns));
-    let (effect, length_ns) = (
-        format!("requests took up to {}", rounded(slowest_ns)),
-        blocks.as_ref().map_or(0, |it| it.until_ns - it.from_ns),
-    );
+    let effect = format!("requests took up to {}", rounded(slowest_ns));
+    let length_ns = blocks.as_ref().map_or(0, |it| it.until_ns - it.from_ns);
     (blocks.is_some() || slowest_ns >= SLOW_NS).then(|| Incident {
         causes: blocks.iter().map(|it| silence::blocked(run, it)).collect(),
         ..Incident::new(Severity::Hiccup, 0, length_ns, effect, Measure::SlowestRequest)
@@ -165,7 +168,8 @@ fn error_code(failure: &ClientFailure) -> Option<&str> {
 }
 
 fn refused(run: RecordedRun<'_>, failure: &ClientFailure, code: &str) -> Cause {
-    let (client, at_ns) = (run.names.client(failure.client), failure.first_ns.midpoint(failure.last_ns));
+    let client = run.names.client(failure.client);
+    let at_ns = failure.first_ns.midpoint(failure.last_ns);
     let Some(node) = failure.node else { return Cause::new(format!("{client} got \"{}\"", failure.why), []) };
     let name = run.names.place(node);
     let answered = |reason: &str| Cause::new(format!("{name} answered {code}{reason}"), []);
@@ -193,7 +197,8 @@ fn unanswered(
     places: &[Place],
     period: RangeInclusive<u64>,
 ) -> Option<Cause> {
-    let (client, at_ns) = (run.names.client(failure.client), failure.last_ns);
+    let client = run.names.client(failure.client);
+    let at_ns = failure.last_ns;
     let is_paused = |it: Execution<'_>| it.kind == ActionKind::Pause && it.targets().contains(&client);
     if let Some(pause) = Execution::active(run, period.clone(), &is_paused) {
         return Some(pause.cause());
@@ -286,8 +291,9 @@ fn open_slot(run: RecordedRun<'_>, failure: &ClientFailure) -> Option<Cause> {
         {
             return None;
         }
-        let (from, to, since) =
-            (run.names.place(source), run.names.node(other), run.time(run.records[index].at_ns));
+        let from = run.names.place(source);
+        let to = run.names.node(other);
+        let since = run.time(run.records[index].at_ns);
         let text = format!("slot {slot} was migrating from {from} to {to} since {since}");
         Some(Cause::new(text, [index]))
     })

@@ -44,7 +44,8 @@ pub(in crate::explanation) fn why_behind(
     master: Place,
     at_ns: u64,
 ) -> Option<Cause> {
-    let (name, of) = (run.names.place(replica), run.names.place(master));
+    let name = run.names.place(replica);
+    let of = run.names.place(master);
     let hindrance = || silence::of(run, replica, &of, at_ns..=at_ns);
     let is_down = |change: &usize| !matches!(run.records[*change].event, Event::ReplicationUp { .. });
     let Some(change) = last_change(run, replica, at_ns).filter(is_down) else { return hindrance() };
@@ -74,8 +75,9 @@ pub(in crate::explanation) fn why_behind(
 
 /// The error with which the master refused the replica.
 fn refusal(run: RecordedRun<'_>, replica: Place, master: Place, at_ns: u64) -> Option<Cause> {
-    let (name, of, state) =
-        (run.names.place(replica), run.names.place(master), run.states.at(replica, at_ns)?);
+    let name = run.names.place(replica);
+    let of = run.names.place(master);
+    let state = run.states.at(replica, at_ns)?;
     let error = state.master_refusal.as_ref()?;
     let mismatch = state.password_mismatch(run.states.at(master, at_ns)?);
     let reason = mismatch.map_or(error.trim().to_owned(), |it| passwords(it, &name, &of));
@@ -92,7 +94,8 @@ pub(in crate::explanation) fn passwords(mismatch: PasswordMismatch, name: &str, 
 
 /// The setback of a record, down to its setting or fault.
 pub(super) fn of_setback(run: RecordedRun<'_>, place: Place, record: usize) -> Option<Cause> {
-    let (setback, at_ns) = (Setback::of(run, record)?, run.records[record].at_ns);
+    let setback = Setback::of(run, record)?;
+    let at_ns = run.records[record].at_ns;
     let with = |at: Place, names: &[&str]| {
         Cause::new(setback.in_words(&run, place) + &settings(run, at, at_ns, names), [record])
     };
@@ -175,7 +178,8 @@ fn during_sync(run: RecordedRun<'_>, replica: Place, master: Place, record: usiz
 /// That the backlog was too small for a partial resync, if so. `synced` is the end of a full sync.
 pub(super) fn backlog_overrun(run: RecordedRun<'_>, replica: Place, synced: usize) -> Option<Cause> {
     let (missed, master, lost) = missed_bytes(run, replica, synced)?;
-    let (name, lost_ns) = (run.names.place(replica), run.records[lost].at_ns);
+    let name = run.names.place(replica);
+    let lost_ns = run.records[lost].at_ns;
     let behind =
         of_setback(run, replica, lost).or_else(|| fault_between(run, master, &name, lost_ns..=lost_ns));
     Some(missed.join("; ", behind))
@@ -188,7 +192,8 @@ pub(super) fn missed_bytes(
     synced: usize,
 ) -> Option<(Cause, Place, usize)> {
     let Event::ReplicationUp { master, full: true, offset } = run.records[synced].event else { return None };
-    let (master, at_ns) = (run.place_of(master)?, run.records[synced].at_ns);
+    let master = run.place_of(master)?;
+    let at_ns = run.records[synced].at_ns;
     let lost = run.last_at(replica, 0..synced, |it| {
         changes_link(it) && !matches!(it, Event::SyncAborted { received: 0, .. })
     })?;
@@ -203,7 +208,8 @@ pub(super) fn missed_bytes(
     {
         return None;
     }
-    let (name, size) = (run.names.place(replica), settings(run, master, at_ns, &["repl-backlog-size"]));
+    let name = run.names.place(replica);
+    let size = settings(run, master, at_ns, &["repl-backlog-size"]);
     let text = format!(
         "{name} missed {} bytes, more than the backlog holds{size}, so its sync was full",
         with_commas(missed)

@@ -28,7 +28,9 @@ type LossGroups<'a> = LiteMap<(LossCause, Option<Place>), Vec<&'a Loss>>;
 pub(super) fn of_keys(run: RecordedRun<'_>) -> Option<Incident> {
     let impact = Impact::of(run.summary);
     let loss = impact.data_losses.iter().rev().max_by_key(|it| it.count.keys)?;
-    let (master, at_ns, name) = (loss.master, loss.at_ns, run.names.place(loss.master));
+    let master = loss.master;
+    let at_ns = loss.at_ns;
+    let name = run.names.place(loss.master);
     let moment = run.count_until(at_ns.saturating_sub(1))..run.count_until(at_ns);
     let began = run.last_at(master, moment.clone(), |it| {
         matches!(it, Event::Promoted { .. } | Event::Started { .. } | Event::DataLoaded { .. })
@@ -71,7 +73,8 @@ pub(super) fn of_writes(run: RecordedRun<'_>, counts: &dyn Fn(&Loss) -> bool) ->
         groups.entry((loss.cause, loss.acknowledged_by)).or_default().push(loss);
     }
     let losses = groups.values().max_by_key(|losses| losses.len())?;
-    let (first, last) = (losses[0], losses[losses.len() - 1]);
+    let first = losses[0];
+    let last = losses[losses.len() - 1];
     let is_usual = run.losses.iter().all(|loss| loss.cause == LossCause::ReplicationWindow);
     let severity = if is_usual { Severity::LastWrites } else { Severity::Loss };
     let effect = lost_writes_in_words(run.losses.len() as u64)?;
@@ -133,15 +136,18 @@ fn with_share(run: RecordedRun<'_>, cause: Cause, count: usize) -> Cause {
 fn cause(group: LossGroup<'_>) -> Option<Cause> {
     use LossCause as C;
     let LossGroup { run, first, last } = group;
-    let (acker, at_ns) = (last.acknowledged_by?, last.acknowledged_ns);
+    let acker = last.acknowledged_by?;
+    let at_ns = last.acknowledged_ns;
     match last.cause {
         C::IsolatedMaster | C::LastWords => {
             let promotion = group.promotion(acker)?;
             let limits = settings(run, acker, at_ns, &["cluster-node-timeout", "min-replicas-to-write"]);
-            let (name, winner) = (run.names.place(acker), run.names.place(run.records[promotion].place?));
+            let name = run.names.place(acker);
+            let winner = run.names.place(run.records[promotion].place?);
             let time = (at_ns > first.acknowledged_ns)
                 .then(|| format!(" for {}", rounded(at_ns - first.acknowledged_ns)));
-            let (time, replaced_ns) = (time.unwrap_or_default(), run.records[promotion].at_ns);
+            let time = time.unwrap_or_default();
+            let replaced_ns = run.records[promotion].at_ns;
             let text = match replaced_ns < first.acknowledged_ns {
                 true => format!(
                     "{winner} replaced {name} at {}, yet {name} acknowledged writes{time} from {}",
@@ -198,7 +204,8 @@ fn takeover(run: RecordedRun<'_>, promotion: usize, held_ns: u64) -> Option<Caus
     else {
         return None;
     };
-    let (old, since) = (run.place_of(old)?, run.count_until(held_ns)..promotion);
+    let old = run.place_of(old)?;
+    let since = run.count_until(held_ns)..promotion;
     let taken = snapshot(run, winner, since.clone()).filter(|it| {
         run.states
             .offsets(record)

@@ -43,7 +43,8 @@ pub(in crate::explanation) fn why_living_master_was_replaced(
     else {
         return None;
     };
-    let (place, pfail) = (run.place_of(old)?, decisive_suspicion(run, promotion)?);
+    let place = run.place_of(old)?;
+    let pfail = decisive_suspicion(run, promotion)?;
     let at_ns = run.records[pfail].at_ns;
     let silence = Silence::behind_suspicion(run, pfail);
     let was_ending = match silence {
@@ -71,7 +72,8 @@ pub(super) fn decisive_suspicion(run: RecordedRun<'_>, promotion: usize) -> Opti
 fn longest_loop(run: RecordedRun<'_>) -> Option<Incident> {
     let loops = Loop::all(run);
     let found = loops.first()?;
-    let (place, first) = (found.place, found.rounds[0]);
+    let place = found.place;
+    let first = found.rounds[0];
     let [from_ns, last_ns] = [first, found.last()].map(|round| run.records[round].at_ns);
     let effect = format!("{}, from {} to {}", found.effect(&run), run.time(from_ns), run.time(last_ns));
     let is_over =

@@ -83,7 +83,8 @@ fn open_slot(run: RecordedRun<'_>) -> Option<(String, usize)> {
 
 /// The state of the node that got the command. The effect has its error.
 fn why_command_failed(run: RecordedRun<'_>, operation: &FailedOperation) -> Option<Cause> {
-    let (name, at_ns) = (operation.node.as_ref()?, operation.at_ns);
+    let name = operation.node.as_ref()?;
+    let at_ns = operation.at_ns;
     let place = Place(run.names.places.iter().position(|it| it == name)? as u32);
     if operation.failure == OperationFailure::NoReply {
         return silence::of(run, place, "", at_ns..=at_ns)
@@ -146,7 +147,8 @@ fn failed_migrate(run: RecordedRun<'_>, record: usize, program: &ProgramRun) -> 
             (true, None) => "timed out".to_owned(),
             (false, _) => "failed".to_owned(),
         };
-    let (name, target) = (run.names.place(source), run.place_of(other)?);
+    let name = run.names.place(source);
+    let target = run.place_of(other)?;
     let text = format!("a MIGRATE of slot {slot} from {name} to {} {how}", run.names.place(target));
     Some(Cause::new(text, [record]).join("; ", silence::of(run, target, &name, at_ns..=at_ns)))
 }
@@ -161,13 +163,17 @@ fn down_party(run: RecordedRun<'_>, during: Range<usize>, at_ns: u64) -> Option<
 /// A CLUSTER FAILOVER that was answered with OK, and timed out.
 fn manual_failover(run: RecordedRun<'_>) -> Option<Incident> {
     let (replica, asked, ended) = run.records.iter().enumerate().rev().find_map(|(index, record)| {
-        let place = record.place.filter(|_| matches!(record.event, Event::ManualFailoverRequested { .. }))?;
+        let place = record.place?;
+        if !matches!(record.event, Event::ManualFailoverRequested { .. }) {
+            return None;
+        }
         let ends = |event: &Event| matches!(event, Event::ManualFailoverTimedOut | Event::Promoted { .. });
         let ended = run.first_at(place, index..run.records.len(), ends)?;
         (run.records[ended].event == Event::ManualFailoverTimedOut).then_some((place, index, ended))
     })?;
-    let (name, from_ns, until_ns) =
-        (run.names.place(replica), run.records[asked].at_ns, run.records[ended].at_ns);
+    let name = run.names.place(replica);
+    let from_ns = run.records[asked].at_ns;
+    let until_ns = run.records[ended].at_ns;
     let effect = format!("the manual failover of {name} timed out after {}", rounded(until_ns - from_ns));
     let master = links::master_of(run, replica, from_ns)?;
     let causes = Obstacles::during(run, replica, master, (from_ns, until_ns)).into_iter().collect();
@@ -179,7 +185,8 @@ fn manual_failover(run: RecordedRun<'_>) -> Option<Incident> {
 fn atomic_migration(run: RecordedRun<'_>) -> Option<Incident> {
     run.records.iter().enumerate().find_map(|(index, record)| {
         let Event::SlotMigrationFailed { other, why, .. } = record.event else { return None };
-        let (ends, at_ns): ([Place; 2], u64) = ([record.place?, run.place_of(other)?], record.at_ns);
+        let ends: [Place; 2] = [record.place?, run.place_of(other)?];
+        let at_ns: u64 = record.at_ns;
         let effect =
             format!("the slot migration between {} failed at {}", few_nodes(run, &ends), run.time(at_ns));
         let behind = silence::of(run, ends[1], &run.names.place(ends[0]), at_ns..=at_ns);

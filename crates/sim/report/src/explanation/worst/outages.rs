@@ -112,8 +112,8 @@ fn of_downtime(run: RecordedRun<'_>, downtime: &Downtime) -> Option<Incident> {
 fn evictions(run: RecordedRun<'_>) -> Option<Incident> {
     let evictions = Impact::of(run.summary).evictions.as_ref()?;
     let master = run.records.iter().find(|it| matches!(it.event, Event::KeyEvicted { .. }))?.place?;
-    let (masters, keys) =
-        (quotes::few_nodes(run, &evictions.masters), counted_with_commas(evictions.count, "key"));
+    let masters = quotes::few_nodes(run, &evictions.masters);
+    let keys = counted_with_commas(evictions.count, "key");
     let effect = format!("{masters} evicted {keys}, from {}", run.time(evictions.first_ns));
     let imports = |it: &Event| {
         matches!(
@@ -290,7 +290,10 @@ fn spread(run: RecordedRun<'_>, downtime: &Downtime) -> Option<String> {
     let follows = |shard: &&ShardDowntime| {
         shard.cause == DownCause::ClusterDown && shard.cause != downtime.shards[0].cause
     };
-    let shard = downtime.shards.iter().find(follows).filter(|_| downtime.all_slots_ns > 0)?;
+    let shard = downtime.shards.iter().find(follows)?;
+    if downtime.all_slots_ns <= 0 {
+        return None;
+    }
     let master = shard.master?;
     let failed =
         run.last_at(master, 0..run.count_until(shard.from_ns), |it| matches!(it, Event::StateFail { .. }))?;

@@ -46,7 +46,8 @@ impl Execution<'_> {
 
     fn deed(self) -> String {
         let targets = self.targets();
-        let (who, was) = (self.hosts(targets), agreeing(targets.len(), "was", "were"));
+        let who = self.hosts(targets);
+        let was = agreeing(targets.len(), "was", "were");
         let says = self.ledger.says.as_deref().map(beginning);
         let sides: Vec<String> =
             self.sides().into_iter().filter(|it| !it.is_empty()).map(|it| self.hosts(it)).collect();
@@ -166,9 +167,12 @@ pub(in crate::explanation) fn settings(
     at_ns: u64,
     names: &[&str],
 ) -> String {
-    let Some(settings) = run.states.settings(place, at_ns).filter(|_| !names.is_empty()) else {
+    let Some(settings) = run.states.settings(place, at_ns) else {
         return String::new();
     };
+    if names.is_empty() {
+        return String::new();
+    }
     format!(" ({})", listed(&names.iter().map(|name| (*name, value(settings, name))).collect::<Vec<_>>()))
 }
 

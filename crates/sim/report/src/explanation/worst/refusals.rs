@@ -19,8 +19,8 @@ const LONGEST_HOLD_NS: u64 = 5_000_000_000;
 pub(super) fn cluster_down(run: RecordedRun<'_>, place: Place, at_ns: u64) -> Option<Cause> {
     let changes_state =
         |event: &Event| matches!(event, Event::StateFail { .. } | Event::StateOk | Event::Started { .. });
-    let (name, change) =
-        (run.names.place(place), run.last_at(place, 0..run.count_until(at_ns), changes_state)?);
+    let name = run.names.place(place);
+    let change = run.last_at(place, 0..run.count_until(at_ns), changes_state)?;
     let coverage = settings(run, place, at_ns, &["cluster-require-full-coverage"]);
     // The state stays `fail` without a new event when its reason changes.
     let since = change..run.count_until(at_ns);
@@ -85,7 +85,8 @@ pub(super) fn cluster_down(run: RecordedRun<'_>, place: Place, at_ns: u64) -> Op
 
 /// Why a master answered NOREPLICAS from a time on (RP-23).
 pub(super) fn no_replicas(run: RecordedRun<'_>, master: Place, at_ns: u64) -> Cause {
-    let (name, replicas) = (run.names.place(master), links::replicas_of(run, master, at_ns));
+    let name = run.names.place(master);
+    let replicas = links::replicas_of(run, master, at_ns);
     let behind = replicas.iter().find_map(|replica| links::why_behind(run, *replica, master, at_ns));
     let names = ["min-replicas-to-write", "min-replicas-max-lag"];
     let limits = settings(run, master, at_ns, &names[..if replicas.is_empty() { 1 } else { 2 }]);

@@ -35,7 +35,8 @@ pub(super) fn in_words(run: RecordedRun<'_>, silence: Silence<'_>) -> Cause {
         Silence::Entry(entry) => entry.cause(),
         Silence::Loading(place, began) => {
             let at_ns = run.records[began].at_ns;
-            let (name, took) = (run.names.place(place), rounded(end_of_load_ns(run, place, began) - at_ns));
+            let name = run.names.place(place);
+            let took = rounded(end_of_load_ns(run, place, began) - at_ns);
             Cause::new(format!("{name} was loading its data for {took}"), [began])
                 .after(run.last_at(place, 0..began, ends_process).map(|end| of_stop(run, place, end)))
                 .join("; ", load_time(run, place, at_ns))
@@ -85,14 +86,16 @@ pub(in crate::explanation) fn of_stop(run: RecordedRun<'_>, place: Place, stop: 
 /// A shutdown, what held it up, and the kill at the end of its grace period.
 fn of_shutdown(run: RecordedRun<'_>, place: Place, stop: Execution<'_>) -> Cause {
     let end = run.first_at(place, stop.record..run.records.len(), ends_process);
-    let (from_ns, end_ns) = (stop.start_ns(), end.map_or(run.sim_ns, |it| run.records[it].at_ns));
+    let from_ns = stop.start_ns();
+    let end_ns = end.map_or(run.sim_ns, |it| run.records[it].at_ns);
     let blocks =
         BlockGroup::largest(&run, &|it| it == place, from_ns..=end_ns).filter(|it| it.total_ns >= SECOND_NS);
     let crash = Execution::last(run, end_ns, &|it| {
         it.kind == ActionKind::Crash && it.hits(place) && it.start_ns() == end_ns
     });
     let killed = end.filter(|it| run.records[*it].event == Event::Crashed && crash.is_none()).map(|it| {
-        let (name, grace) = (run.names.place(place), rounded(end_ns - from_ns));
+        let name = run.names.place(place);
+        let grace = rounded(end_ns - from_ns);
         Cause::new(format!("{name} was killed when its grace period of {grace} ended"), [it])
     });
     stop.cause().join("; ", blocks.map(|it| Cause::new(it.in_words(&run), []))).join("; ", killed)
@@ -154,7 +157,8 @@ fn load_time(run: RecordedRun<'_>, place: Place, at_ns: u64) -> Option<Cause> {
 
 /// Blocks, with the entry or the value behind them.
 pub(super) fn blocked(run: RecordedRun<'_>, blocks: &BlockGroup) -> Cause {
-    let (place, mut text) = (blocks.places[0], blocks.in_words(&run));
+    let place = blocks.places[0];
+    let mut text = blocks.in_words(&run);
     if matches!(blocks.cause, BlockCause::Fsync(ServerFile::Aof) | BlockCause::Write(ServerFile::Aof)) {
         text += &settings(run, place, blocks.from_ns, &["appendfsync"]);
     }

@@ -39,8 +39,8 @@ impl Vacancy<'_> {
     pub(super) fn explain(self) -> Option<Cause> {
         let Some(promotion) = self.promotion() else { return Some(self.without_failover()) };
         let record = &self.run.records[promotion];
-        let (winner, before) =
-            (record.place?, Vacancy { until_ns: record.at_ns.saturating_sub(1).max(self.from_ns), ..self });
+        let winner = record.place?;
+        let before = Vacancy { until_ns: record.at_ns.saturating_sub(1).max(self.from_ns), ..self };
         let delay = before.obstacle_of(winner);
         if matches!(record.event, Event::Promoted { cause: PromotionCause::Election, .. }) {
             return Some(delay.unwrap_or_default().join("; ", self.stages(winner, promotion)));
@@ -107,7 +107,8 @@ impl Vacancy<'_> {
             let was_own = |place: &Place| {
                 links::master_of(run, *place, record.at_ns.saturating_sub(1)) == Some(self.master)
             };
-            let (name, to) = (run.names.place(record.place.filter(was_own)?), run.names.node(master));
+            let name = run.names.place(record.place.filter(was_own)?);
+            let to = run.names.node(master);
             Some(Cause::new(
                 format!("{name} had left for {to}: {}", reason_text::reconfigured(cause)),
                 [index],
@@ -193,7 +194,8 @@ impl Vacancy<'_> {
 
     /// No replica had a reason to take over.
     fn undetected(self) -> Cause {
-        let (run, name) = (self.run, self.name());
+        let run = self.run;
+        let name = self.name();
         let places = (0..run.nodes.len() as u32).map(Place);
         let doubters: Vec<Place> = places.filter(|place| self.suspicion_at(*place).is_some()).collect();
         let last_flag = run.records[..self.records().start].iter().rev().find_map(|it| match it.event {

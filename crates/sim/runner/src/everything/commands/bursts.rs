@@ -22,7 +22,8 @@ const COPY_SCRIPT: &str =
 impl Writer<'_, '_> {
     /// Lets the next commands prefer another key, mostly of the first busy slot.
     pub(super) fn refocus(&mut self) {
-        let (slot, kind) = (self.dice.pick(&[0, 0, 0, 1]), self.dice.pick(&self.menu.kinds));
+        let slot = self.dice.pick(&[0, 0, 0, 1]);
+        let kind = self.dice.pick(&self.menu.kinds);
         self.focus = Key { slot, kind, number: self.dice.pick(&[1, 1, 2]) };
     }
 

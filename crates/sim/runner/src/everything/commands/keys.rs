@@ -108,7 +108,8 @@ impl Key {
             // Only a stream can exist without elements.
             false => (dice.between(u64::from(self.kind != Kind::Stream), 6), 1),
         };
-        let (key, addition) = (self.name(busy), self.kind.addition());
+        let key = self.name(busy);
+        let addition = self.kind.addition();
         let element = match width {
             1 => dice.pick(&["i", r#""m"..i"#]).to_owned(),
             _ => format!(r#"i..string.rep("x",{width})"#),

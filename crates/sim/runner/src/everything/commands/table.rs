@@ -45,8 +45,8 @@ impl CommandTable {
     /// The table of a binary. The first call for a file asks a simulated process that is part of no run.
     pub(crate) fn of(binary: &Arc<dyn Binary>) -> Result<Arc<CommandTable>, ServerError> {
         static BY_HASH: Mutex<BTreeMap<String, Arc<CommandTable>>> = Mutex::new(BTreeMap::new());
-        let (mut known, identity) =
-            (BY_HASH.lock().unwrap_or_else(PoisonError::into_inner), binary.identity());
+        let mut known = BY_HASH.lock().unwrap_or_else(PoisonError::into_inner);
+        let identity = binary.identity();
         if let Some(table) = known.get(&identity.sha256) {
             return Ok(Arc::clone(table));
         }

@@ -44,7 +44,8 @@ fn table() -> CommandTable {
 
 /// Each row has a command's name, group, flags and parameters.
 fn table_of(rows: Vec<(&str, &str, &str, Vec<Reply>)>) -> CommandTable {
-    let (mut docs, mut info) = (Vec::new(), Vec::new());
+    let mut docs = Vec::new();
+    let mut info = Vec::new();
     for (name, group, flags, parameters) in rows {
         let fields = [words(&format!("group {group} arguments")), vec![Reply::Array(parameters)]].concat();
         docs.extend([Reply::bulk(name), Reply::Array(fields)]);
@@ -81,7 +82,8 @@ fn lines(scenario: &Scenario) -> Vec<String> {
 
 #[test]
 fn an_unknown_command_is_drawn_from_its_grammar_and_dangerous_ones_are_not() {
-    let (mut with_option, mut flushes) = (0, 0);
+    let mut with_option = 0;
+    let mut flushes = 0;
     for scenario in (1..=40).map(drawn) {
         let is_late = |entry: &Entry| matches!(entry.when, When::At(time) | When::On { after: time, .. } if time > scenario.until);
         assert!(!scenario.timeline.iter().any(is_late), "a file must not have such an entry");
@@ -118,7 +120,8 @@ fn a_plan_with_an_atomic_migration_of_valkey_has_one_database() {
     let text =
         r#"{ "name": "x", "cluster": { "version": "valkey-9.1" }, "nemesis": { "faults": "everything" } }"#;
     let template = parse(text).expect("it is valid");
-    let (release, mut seen) = (Release::of(template.cluster.version), [false; 2]);
+    let release = Release::of(template.cluster.version);
+    let mut seen = [false; 2];
     for seed in 1..=60 {
         let [mut choices, mut own] =
             ["everything", "commands"].map(|name| Streams::new(seed).stream(name, &[]));
@@ -133,14 +136,16 @@ fn a_plan_with_an_atomic_migration_of_valkey_has_one_database() {
 
 #[test]
 fn a_plan_with_a_second_database_restarts_nodes_only_if_they_have_an_aof() {
-    let (mut with_restart, mut without_aof) = (false, false);
+    let mut with_restart = false;
+    let mut without_aof = false;
     for seed in 1..=40 {
         let scenario = drawn_for(Release::Valkey91, seed);
         let has = |name: &str, value: &str| {
             scenario.cluster.settings.contains(&(name.to_owned(), value.to_owned()))
         };
         if has("cluster-databases", "2") {
-            let (restarts, has_aof) = (traffic::has_restart(&scenario), has("appendonly", "yes"));
+            let restarts = traffic::has_restart(&scenario);
+            let has_aof = has("appendonly", "yes");
             assert!(has_aof || !restarts, "seed {seed}");
             with_restart |= restarts;
             without_aof |= !has_aof;
@@ -151,7 +156,8 @@ fn a_plan_with_a_second_database_restarts_nodes_only_if_they_have_an_aof() {
 
 #[test]
 fn randomkey_and_pauses_have_a_connection_without_transactions() {
-    let (commands, mut seen) = (["RANDOMKEY", "CLIENT PAUSE"], [false; 2]);
+    let commands = ["RANDOMKEY", "CLIENT PAUSE"];
+    let mut seen = [false; 2];
     for entry in (1..=40).flat_map(|seed| drawn_for(Release::Redis74, seed).timeline) {
         let Action::Command { argv, .. } = &entry.action else { continue };
         let argv = Vec::from_iter(argv.iter().map(ToString::to_string));
@@ -217,7 +223,8 @@ fn a_flush_is_always_asynchronous_only_since_redis_7_4() {
 
 #[test]
 fn flushall_is_drawn_only_if_no_node_can_load_its_snapshot() {
-    let (mut kept, mut replaced) = (0, 0);
+    let mut kept = 0;
+    let mut replaced = 0;
     for scenario in (1..=200).map(drawn) {
         let lines = lines(&scenario);
         if lines.iter().any(|line| line == "FLUSHALL") {
@@ -351,14 +358,16 @@ fn a_plan_that_reloads_an_aof_of_commands_never_deletes_pending_entries() {
         ("ping", "connection", "", Vec::new()),
     ]);
     let setting = ("aof-use-rdb-preamble".to_owned(), "no".to_owned());
-    let (mut some_have_one, mut others_have_both) = (false, false);
+    let mut some_have_one = false;
+    let mut others_have_both = false;
     for seed in 1..=500 {
         let [mut choices, mut own] =
             ["everything", "commands"].map(|name| Streams::new(seed).stream(name, &[]));
         let scenario = draw_with_commands(&template(), &mut choices, release(), &table, &mut own);
         let sent = lines(&scenario);
         let has = |command: &str| sent.iter().any(|line| line.contains(command));
-        let (trims, reads) = (has("XTRIM"), has("XREADGROUP"));
+        let trims = has("XTRIM");
+        let reads = has("XREADGROUP");
         if has("DEBUG LOADAOF") && scenario.cluster.settings.contains(&setting) {
             assert!(!(trims && reads), "seed {seed}");
             some_have_one |= trims || reads;

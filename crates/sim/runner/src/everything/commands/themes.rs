@@ -150,10 +150,13 @@ pub(in crate::everything) fn move_with_keys(script: &mut Script<'_, '_>) {
     if script.setup.atomic_dialect.is_some() && script.dice.one_in(2) {
         return atomic_moves::disturbed(script);
     }
-    let (index, busy) = (script.dice.pick(&[0, 0, 0, 1]), script.setup.busy);
-    let (slot, source_shard) = (busy.number(index), script.roles.busy_shards[index]);
+    let index = script.dice.pick(&[0, 0, 0, 1]);
+    let busy = script.setup.busy;
+    let slot = busy.number(index);
+    let source_shard = script.roles.busy_shards[index];
     let target_shard = script.shard_other_than(source_shard);
-    let (source, target) = (script.master_of(source_shard), script.master_of(target_shard));
+    let source = script.master_of(source_shard);
+    let target = script.master_of(target_shard);
     let of_clients = (0..script.setup.keys).map(|key| busy.key(index, key));
     let keys = Vec::from_iter(Key::all(index).map(|key| key.name(busy)).chain(of_clients));
     let every_other = Vec::from_iter(keys.iter().step_by(2).cloned());

@@ -103,16 +103,18 @@ impl<'a, 'd> Traffic<'a, 'd> {
         }
         self.writer.now_ms = end_ms / 2;
         for _ in 0..(4 * others.len()).min(80) {
-            let (since, after) = (vec![self.writer.dice.pick(&others)], self.delay());
+            let since = vec![self.writer.dice.pick(&others)];
+            let after = self.delay();
             self.burst(&When::Following { since, awaits: Awaited::Nothing, within: None, after }, None);
         }
         if oracle == Oracle::Departure {
             return self.give_slots_away(end_ms + LONGEST_WAIT_MS);
         }
         for _ in 0..40 {
-            let (event, nth) =
-                (self.writer.dice.pick(&EVENTS).to_owned(), self.writer.dice.pick(&[1, 1, 2, 3]));
-            let (after, node) = (self.delay(), self.writer.dice.one_in(2).then_some("it"));
+            let event = self.writer.dice.pick(&EVENTS).to_owned();
+            let nth = self.writer.dice.pick(&[1, 1, 2, 3]);
+            let after = self.delay();
+            let node = self.writer.dice.one_in(2).then_some("it");
             let is_early = event == "started" && steering.avoids("early-command");
             let after = if is_early { after.saturating_add(ms(FIRST_CRON_MS)) } else { after };
             self.burst(&When::On { event, node: None, nth, after }, node);
@@ -179,10 +181,12 @@ impl<'a, 'd> Traffic<'a, 'd> {
     /// Fills several keys of a slot, most of them with a TTL. What happens next, such as a slot move, then meets keys
     /// that expire in its course.
     fn restock(&mut self, when: &When) {
-        let (slot, mut lines) = (self.writer.focus.slot, Vec::new());
+        let slot = self.writer.focus.slot;
+        let mut lines = Vec::new();
         for _ in 0..4 {
             self.writer.refocus();
-            let (key, ttl_ms) = (Key { slot, ..self.writer.focus }, self.writer.dice.on_log_scale(50, 3000));
+            let key = Key { slot, ..self.writer.focus };
+            let ttl_ms = self.writer.dice.on_log_scale(50, 3000);
             lines.extend(self.fill(key));
             lines.extend(
                 (!self.writer.dice.one_in(4))
@@ -194,7 +198,8 @@ impl<'a, 'd> Traffic<'a, 'd> {
 
     /// Gives a key or its fields a short TTL, and uses it when that has just run out, before the server's cron can notice.
     fn meet_expired_key(&mut self, when: &When, node: &str, name: &str) {
-        let (key, ttl_ms) = (self.writer.focus, self.writer.dice.on_log_scale(1, 1000));
+        let key = self.writer.focus;
+        let ttl_ms = self.writer.dice.on_log_scale(1, 1000);
         let mut lines = if self.writer.dice.one_in(2) { self.fill(key) } else { Vec::new() };
         lines.push(match self.picks_fields_of(key) {
             true => key.expire_fields(self.setup.busy, ttl_ms),
@@ -208,7 +213,8 @@ impl<'a, 'd> Traffic<'a, 'd> {
     /// Makes every node record the digest of its data, so that S14 sees a difference before a later write hides it.
     /// A gate also compares the counters in INFO between its builds.
     fn compare_data(&mut self, oracle: Oracle) {
-        let (now_ms, digest) = (self.writer.now_ms, "DEBUG DIGEST".to_owned());
+        let now_ms = self.writer.now_ms;
+        let digest = "DEBUG DIGEST".to_owned();
         let shard = self.owner(0);
         for node in [shard.clone(), format!("replicas-of:{shard}")] {
             let info = "INFO clients persistence stats replication commandstats errorstats keyspace";
@@ -233,7 +239,8 @@ impl<'a, 'd> Traffic<'a, 'd> {
     /// Gives both busy slots to another master. Their old shard must then release every client that waits for one of
     /// their keys or sharded channels.
     fn give_slots_away(&mut self, at_ms: u64) {
-        let (source, target) = (self.setup.name(0, 0), self.setup.name(1, 0));
+        let source = self.setup.name(0, 0);
+        let target = self.setup.name(1, 0);
         let end_ms = at_ms + LONGEST_WAIT_MS;
         self.scenario.until = ms(end_ms + 100);
         for slot in [0, 1].map(|slot| self.setup.busy.number(slot)) {

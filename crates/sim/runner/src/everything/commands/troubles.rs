@@ -39,7 +39,8 @@ pub(in crate::everything) fn limit(script: &mut Script<'_, '_>) {
 /// Exceeds the limit by an offset in bytes, an offset in bits, and an argument. The key is deleted again, to keep later
 /// comparisons of the data cheap.
 fn write_large_values(script: &mut Script<'_, '_>) {
-    let (master, key) = (script.setup.busy.master(), script.setup.busy.key(0, "large"));
+    let master = script.setup.busy.master();
+    let key = script.setup.busy.key(0, "large");
     script.command(&master, &format!("SETRANGE {key} {ABOVE_BULK_LIMIT} x"));
     script.command(&master, &format!("SETBIT {key} {} 1", 8 * ABOVE_BULK_LIMIT));
     let source =
@@ -49,7 +50,8 @@ fn write_large_values(script: &mut Script<'_, '_>) {
 
 /// The replicas lose their master, and may have been told not to serve stale data.
 pub(in crate::everything) fn stale_replicas(script: &mut Script<'_, '_>) {
-    let (master, replicas) = (script.setup.busy.master(), replicas(script));
+    let master = script.setup.busy.master();
+    let replicas = replicas(script);
     let serves = script.dice.pick(&["no", "yes"]);
     script.command(&replicas, &format!("CONFIG SET replica-serve-stale-data {serves}"));
     let length_ms = script.dice.between(1000, 1800);

@@ -20,13 +20,15 @@ pub(super) fn compare(script: &mut Script<'_, '_>, model: &Model) {
         demand_of_all(script, &shard.nodes(), "DBSIZE", equals(model.key_count(index)));
     }
     let slot = script.dice.pick(&[0, 1]);
-    let (number, expected) = (script.setup.busy.number(slot), &model.slots[slot]);
+    let number = script.setup.busy.number(slot);
+    let expected = &model.slots[slot];
     let line = format!("CLUSTER COUNTKEYSINSLOT {number}");
     demand_of_all(script, &model.shards[expected.shard].nodes(), &line, equals(expected.key_count()));
-    let (key, [least, most]) = (counter(script, slot), expected.ttl_bounds_s(script));
+    let key = counter(script, slot);
+    let [least, most] = expected.ttl_bounds_s(script);
     demand(script, model.owner(slot), &format!("TTL {key}"), within(least, Some(most)));
-    let (command, node) =
-        (script.dice.pick(&["GET", "INCR"]), script.dice.pick(&model.nodes_except(model.owner(slot))));
+    let command = script.dice.pick(&["GET", "INCR"]);
+    let node = script.dice.pick(&model.nodes_except(model.owner(slot)));
     demand_error(script, &node, &format!("{command} {key}"), &format!("MOVED {number} "));
     for replica in &model.busy_shard().replicas {
         compare_replica(script, model, replica, "GET", 0);
@@ -54,7 +56,8 @@ pub(super) fn compare_views(script: &mut Script<'_, '_>, model: &Model) {
     script.wait(script.setup.heartbeat_round_ms());
     let sizes = format!("cluster_known_nodes:{}\r\ncluster_size:{}\r\n", nodes.len(), script.setup.masters);
     demand_of_all(script, &nodes, "CLUSTER INFO", contains(&sizes));
-    let (shard, observer) = (model.draw_shard(script), script.dice.pick(&nodes));
+    let shard = model.draw_shard(script);
+    let observer = script.dice.pick(&nodes);
     let Shard { master, replicas } = &model.shards[shard];
     let command = format!(
         "{}; echo $(redis-cli -h {observer} CLUSTER REPLICAS $(redis-cli -h {master} CLUSTER MYID) | grep -c slave) \

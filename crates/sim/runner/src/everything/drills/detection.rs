@@ -13,7 +13,8 @@ use crate::everything::script::Script;
 
 /// A master is paused for less than the node timeout, and nobody may suspect it (CR-6.6).
 pub(super) fn pause_briefly(script: &mut Script<'_, '_>, model: &mut Model) {
-    let (master, length_ms) = (model.owner(0), script.setup.timeout_ms.saturating_sub(100));
+    let master = model.owner(0);
+    let length_ms = script.setup.timeout_ms.saturating_sub(100);
     script.add_for(pause(host(master)), length_ms + 1);
     script.wait(length_ms);
     let healthy = contains("cluster_slots_pfail:0\r\ncluster_slots_fail:0\r\n");
@@ -23,7 +24,8 @@ pub(super) fn pause_briefly(script: &mut Script<'_, '_>, model: &mut Model) {
 /// One other master, and perhaps all replicas, cannot reach a master. That is no majority (FD-6), whatever other
 /// masters reported earlier.
 pub(super) fn cut_master_from_minority(script: &mut Script<'_, '_>, model: &mut Model) {
-    let (master, timeout_ms) = (model.owner(0).to_owned(), script.setup.timeout_ms);
+    let master = model.owner(0).to_owned();
+    let timeout_ms = script.setup.timeout_ms;
     for _ in 0..script.dice.between(1, 2) {
         // Earlier failure reports expire before this master is suspected.
         script.wait(timeout_ms + 1000);
@@ -47,8 +49,8 @@ pub(super) fn lose_reporter(script: &mut Script<'_, '_>, model: &mut Model) {
     let first = model.draw_shard(script);
     let [suspect, reporter, witness] =
         [0, 1, 2].map(|step| &*model.shards[(first + step) % script.setup.masters as usize].master);
-    let (count_reports, timeout_ms) =
-        (format!("CLUSTER COUNT-FAILURE-REPORTS id-of:{suspect}"), script.setup.timeout_ms);
+    let count_reports = format!("CLUSTER COUNT-FAILURE-REPORTS id-of:{suspect}");
+    let timeout_ms = script.setup.timeout_ms;
     script.wait(2 * timeout_ms);
     allow_failovers(script, &model.replicas(), false);
     separate(script, suspect, &[reporter]);
@@ -68,8 +70,9 @@ pub(super) fn lose_reporter(script: &mut Script<'_, '_>, model: &mut Model) {
 
 /// A whole shard is cut off. Its master must stop serving (ST-5, RD-6), and its replicas must not take over.
 pub(super) fn isolate_shard(script: &mut Script<'_, '_>, model: &mut Model) {
-    let (shard, timeout_ms, allows_reads) =
-        (model.busy_shard(), script.setup.timeout_ms, script.dice.one_in(2));
+    let shard = model.busy_shard();
+    let timeout_ms = script.setup.timeout_ms;
+    let allows_reads = script.dice.one_in(2);
     configure(
         script,
         &shard.master,

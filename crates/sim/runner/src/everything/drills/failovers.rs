@@ -22,8 +22,10 @@ const VALIDITY_FACTOR: &str = "cluster-replica-validity-factor";
 /// A master is absent until a replica has replaced it, and then comes back.
 pub(super) fn lose_master(script: &mut Script<'_, '_>, model: &mut Model) {
     let Some((shard, replica)) = model.draw_replica(script) else { return };
-    let (master, outage) = (model.shards[shard].master.clone(), Outage::draw(script));
-    let (rivals, is_busy) = (model.shards[shard].replicas_except(&replica), model.slots[0].shard == shard);
+    let master = model.shards[shard].master.clone();
+    let outage = Outage::draw(script);
+    let rivals = model.shards[shard].replicas_except(&replica);
+    let is_busy = model.slots[0].shard == shard;
     wait_for_earlier_elections(script, model);
     // In some versions a rank delays an election by less than one cron period (W-X-21).
     let has_ranks = !rivals.is_empty() && !script.setup.version.has(Change::DelaysFollowTimeout);
@@ -115,8 +117,8 @@ fn bring_back_old_master(script: &mut Script<'_, '_>, outage: Outage, master: &s
 /// A master reaches its replicas, but no other master. A replica must trust the FAIL message, and take over (PK-19).
 pub(super) fn cut_master_from_voters(script: &mut Script<'_, '_>, model: &mut Model) {
     let Some((shard, replica)) = model.draw_replica(script) else { return };
-    let (master, rivals) =
-        (model.shards[shard].master.clone(), model.shards[shard].replicas_except(&replica));
+    let master = model.shards[shard].master.clone();
+    let rivals = model.shards[shard].replicas_except(&replica);
     wait_for_earlier_elections(script, model);
     allow_failovers(script, &rivals, false);
     let voters: Vec<&str> = model.shards.iter().map(|it| &*it.master).filter(|it| *it != master).collect();
@@ -132,7 +134,8 @@ pub(super) fn cut_master_from_voters(script: &mut Script<'_, '_>, model: &mut Mo
 /// (EL-4, EL-5), but an operator may force it to.
 pub(super) fn refuse_old_replica(script: &mut Script<'_, '_>, model: &mut Model) {
     let Some((shard, replica)) = model.draw_replica(script) else { return };
-    let (master, timeout_ms) = (model.shards[shard].master.clone(), script.setup.timeout_ms);
+    let master = model.shards[shard].master.clone();
+    let timeout_ms = script.setup.timeout_ms;
     let rivals = model.shards[shard].replicas_except(&replica);
     wait_for_earlier_elections(script, model);
     allow_failovers(script, &rivals, false);
@@ -189,7 +192,10 @@ pub(super) fn lose_majority(script: &mut Script<'_, '_>, model: &mut Model) {
 
 /// Two of five masters die together. Their replicas compete for the votes, but both must win in the end (EL-17).
 pub(super) fn lose_two_masters(script: &mut Script<'_, '_>, model: &mut Model) {
-    let Some(lost) = draw_lost_shards(script, model, 2).filter(|_| script.setup.masters >= 5) else { return };
+    let Some(lost) = draw_lost_shards(script, model, 2) else { return };
+    if script.setup.masters < 5 {
+        return;
+    }
     let masters: Vec<String> = lost.iter().map(|(shard, _)| model.shards[*shard].master.clone()).collect();
     let rivals: Vec<String> =
         lost.iter().flat_map(|(shard, replica)| model.shards[*shard].replicas_except(replica)).collect();
@@ -207,16 +213,20 @@ pub(super) fn lose_two_masters(script: &mut Script<'_, '_>, model: &mut Model) {
 
 /// This many shards, each with one of its replicas; `None` if one of them has no replica.
 fn draw_lost_shards(script: &mut Script<'_, '_>, model: &Model, count: u64) -> Option<Vec<(usize, String)>> {
-    let (first, masters) = (model.draw_shard(script), script.setup.masters as usize);
+    let first = model.draw_shard(script);
+    let masters = script.setup.masters as usize;
     let shards = (first..first + count as usize).map(|shard| shard % masters);
     shards.map(|shard| Some((shard, model.shards[shard].draw_replica(script)?))).collect()
 }
 
 /// All nodes of a shard die. A replica comes back first, and takes over with the data of its append-only file.
 pub(super) fn lose_shard(script: &mut Script<'_, '_>, model: &mut Model) {
-    let Some((shard, replica)) = model.draw_replica(script).filter(|_| script.setup.has_aof()) else {
+    let Some((shard, replica)) = model.draw_replica(script) else {
         return;
     };
+    if !script.setup.has_aof() {
+        return;
+    }
     let nodes = model.shards[shard].nodes();
     if script.dice.one_in(2) {
         resync_shard(script, model, shard);

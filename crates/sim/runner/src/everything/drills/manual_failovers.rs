@@ -20,7 +20,8 @@ const TIMEOUT_MS: u64 = 5000;
 /// A manual failover of any kind, which no setting for automatic failovers may prevent.
 pub(super) fn hand_over(script: &mut Script<'_, '_>, model: &mut Model) {
     let Some((shard, replica)) = model.draw_replica(script) else { return };
-    let (option, is_allowed) = (script.dice.pick(&["", "", " FORCE", " TAKEOVER"]), script.dice.one_in(2));
+    let option = script.dice.pick(&["", "", " FORCE", " TAKEOVER"]);
+    let is_allowed = script.dice.one_in(2);
     allow_failovers(script, std::slice::from_ref(&replica), is_allowed);
     wait_for_earlier_elections(script, model);
     demand_ok(script, &replica, "CONFIG RESETSTAT");
@@ -47,8 +48,9 @@ pub(super) fn hand_over(script: &mut Script<'_, '_>, model: &mut Model) {
 /// replication stream for an expired key or for WAIT (MF-9, MF-11). A second request makes both ends wait longer (MF-14).
 pub(super) fn hand_over_to_lagging_replica(script: &mut Script<'_, '_>, model: &mut Model) {
     let Some(replica) = model.busy_shard().draw_replica(script) else { return };
-    let (shard, master, is_repeated) =
-        (model.slots[0].shard, model.owner(0).to_owned(), script.dice.one_in(3));
+    let shard = model.slots[0].shard;
+    let master = model.owner(0).to_owned();
+    let is_repeated = script.dice.one_in(3);
     let lag_ms = script.dice.between(800, 2500) + if is_repeated { TIMEOUT_MS } else { 0 };
     wait_for_earlier_elections(script, model);
     script.add_for(
@@ -86,9 +88,12 @@ pub(super) fn hand_over_at_second_attempt(script: &mut Script<'_, '_>, model: &m
     script.add_for(LinkFault::discard(lost, None).between(&replica, "*"), TIMEOUT_MS + 500);
     demand_ok(script, &replica, "CLUSTER FAILOVER");
     let other_shard = model.draw_other_shard(script, shard);
-    if let Some(other) = model.shards[other_shard].draw_replica(script).filter(|_| script.dice.one_in(2)) {
+    if let Some(other) = model.shards[other_shard].draw_replica(script)
+        && script.dice.one_in(2)
+    {
         // A longer delay would hold up a PING, and the link would be closed (CR-6.2).
-        let (master, latency_ms) = (&model.shards[other_shard].master, 2 * script.setup.timeout_ms / 5);
+        let master = &model.shards[other_shard].master;
+        let latency_ms = 2 * script.setup.timeout_ms / 5;
         script.add_for(LinkFault::delay(latency_ms).only(&[Bus(MfStart)]).between(&other, master), REPLY_MS);
         demand_ok(script, &other, "CLUSTER FAILOVER");
         model.shards[other_shard].promote(&other);
@@ -103,7 +108,8 @@ pub(super) fn hand_over_at_second_attempt(script: &mut Script<'_, '_>, model: &m
 /// the new master has written before they connect (RP-17).
 pub(super) fn take_over(script: &mut Script<'_, '_>, model: &mut Model) {
     let Some(replica) = model.busy_shard().draw_replica(script) else { return };
-    let (shard, master) = (model.slots[0].shard, model.owner(0).to_owned());
+    let shard = model.slots[0].shard;
+    let master = model.owner(0).to_owned();
     let mut cut_off = vec![master.clone()];
     if script.dice.one_in(2) {
         cut_off.extend(model.busy_shard().replicas_except(&replica));

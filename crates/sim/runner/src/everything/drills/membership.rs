@@ -145,10 +145,8 @@ pub(super) fn change_port(script: &mut Script<'_, '_>, model: &mut Model) {
         script.restart_with(&master, RestartChange { settings, ..RestartChange::default() });
         settle(script);
         model.write(script);
-        let (node, moved) = (
-            script.dice.pick(&model.nodes_except(&master)),
-            format!("MOVED {}", script.setup.busy.number(0)),
-        );
+        let node = script.dice.pick(&model.nodes_except(&master));
+        let moved = format!("MOVED {}", script.setup.busy.number(0));
         let client_port = if setting == "port" { port } else { PORT };
         demand_redirection(script, &node, &counter(script, 0), &moved, (&master, client_port));
     }
@@ -156,7 +154,8 @@ pub(super) fn change_port(script: &mut Script<'_, '_>, model: &mut Model) {
 
 /// A master announces a hostname and withdraws it. Redirections must use the hostname meanwhile (PK-18, RD-16).
 pub(super) fn announce_hostname(script: &mut Script<'_, '_>, model: &mut Model) {
-    let (master, observer) = (model.owner(0), script.dice.pick(&model.nodes_except(model.owner(0))));
+    let master = model.owner(0);
+    let observer = script.dice.pick(&model.nodes_except(model.owner(0)));
     configure(script, &observer, "cluster-preferred-endpoint-type", "hostname");
     for (hostname, endpoint) in [("db.example", "db.example"), ("", "?")] {
         configure(script, master, "cluster-announce-hostname", hostname);
@@ -171,7 +170,8 @@ pub(super) fn announce_hostname(script: &mut Script<'_, '_>, model: &mut Model) 
 pub(super) fn publish(script: &mut Script<'_, '_>, model: &mut Model) {
     let channel = script.setup.busy.key(0, "news");
     let (prefix, nodes) = script.dice.pick(&[("", model.nodes()), ("S", model.busy_shard().nodes())]);
-    let (subscriber, publisher) = (script.dice.pick(&nodes), script.dice.pick(&nodes));
+    let subscriber = script.dice.pick(&nodes);
+    let publisher = script.dice.pick(&nodes);
     let listen = format!("timeout 1 redis-cli -h {subscriber} {prefix}SUBSCRIBE '{channel}' | grep -c hello");
     demand_output(script, &listen, "1");
     script.wait(3 * REPLY_MS);

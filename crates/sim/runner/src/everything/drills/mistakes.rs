@@ -7,8 +7,10 @@ use crate::everything::script::Script;
 /// Sends a few such commands. The model does not change.
 pub(super) fn make_mistakes(script: &mut Script<'_, '_>, model: &mut Model) {
     let shard = model.slots[0].shard;
-    let (owner, other) = (model.owner(0), &*model.shards[model.draw_other_shard(script, shard)].master);
-    let (replica, slot) = (model.draw_replica(script), script.setup.busy.number(0));
+    let owner = model.owner(0);
+    let other = &*model.shards[model.draw_other_shard(script, shard)].master;
+    let replica = model.draw_replica(script);
+    let slot = script.setup.busy.number(0);
     let mut mistakes = vec![
         (owner, format!("REPLICATE id-of:{other}")),
         (owner, format!("FORGET id-of:{owner}")),

@@ -135,7 +135,8 @@ impl Model {
         if script.dice.one_in(4) {
             self.renew_ttl(script, slot);
         }
-        let (flag, owner) = (script.setup.busy.key(slot, "flag"), self.owner(slot));
+        let flag = script.setup.busy.key(slot, "flag");
+        let owner = self.owner(slot);
         let deletion =
             script.dice.pick(&[format!("DEL {flag}"), format!("UNLINK {flag}"), format!("PEXPIRE {flag} 5")]);
         let line = if self.slots[slot].has_flag { deletion } else { format!("INCR {flag}") };
@@ -164,7 +165,8 @@ impl Model {
 
     /// Demands that the owner of the first busy slot refuses a write with this error.
     pub(super) fn fail_to_write(&self, script: &mut Script<'_, '_>, error: &str) {
-        let (owner, key) = (self.owner(0), counter(script, 0));
+        let owner = self.owner(0);
+        let key = counter(script, 0);
         match script.setup.has_binaries() {
             true => demand_in_any_form(script, owner, &[], ["INCR", &key], &format!("{error} ")),
             false => demand(script, owner, &format!("INCR {key}"), fails_with(error)),

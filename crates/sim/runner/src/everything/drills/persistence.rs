@@ -12,7 +12,8 @@ use crate::everything::script::Script;
 
 /// A master is back before it is replaced, with the data that it has saved.
 pub(super) fn restart_master(script: &mut Script<'_, '_>, model: &mut Model) {
-    let (master, replicas) = (model.owner(0).to_owned(), model.busy_shard().replicas.clone());
+    let master = model.owner(0).to_owned();
+    let replicas = model.busy_shard().replicas.clone();
     if script.setup.has_aof() {
         match script.dice.pick(&[false, true]) {
             false => rewrite_during_writes(script, model),

@@ -17,7 +17,8 @@ pub(super) fn orphan_master(script: &mut Script<'_, '_>, model: &mut Model) {
         return;
     }
     let others: Vec<String> = model.replicas().into_iter().filter(|it| !replicas.contains(it)).collect();
-    let (barrier, is_allowed) = (script.dice.pick(&[1, 1, 1, 2]), !script.dice.one_in(4));
+    let barrier = script.dice.pick(&[1, 1, 1, 2]);
+    let is_allowed = !script.dice.one_in(4);
     let is_master_lost = model.slots[1].shard != shard && script.dice.one_in(4);
     configure_migration(script, &others, barrier, is_allowed, false);
     if is_master_lost {

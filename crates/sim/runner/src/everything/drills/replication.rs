@@ -19,7 +19,8 @@ pub(super) const SHORT_TIMEOUT: (&str, u64) = ("3", 5300);
 /// A replica misses a few writes, or about as many as the backlog holds, or more.
 pub(super) fn interrupt_replica(script: &mut Script<'_, '_>, model: &mut Model) {
     let Some((shard, replica)) = model.draw_replica(script) else { return };
-    let (outage, length_ms) = (Outage::draw(script), script.dice.between(1000, 3 * script.setup.timeout_ms));
+    let outage = Outage::draw(script);
+    let length_ms = script.dice.between(1000, 3 * script.setup.timeout_ms);
     outage.begin(script, &replica);
     if model.shards[shard].replicas.len() == 1 && script.dice.one_in(2) {
         script.command(&model.shards[shard].master, "CLIENT KILL TYPE replica");
@@ -46,7 +47,8 @@ pub(super) fn interrupt_replica(script: &mut Script<'_, '_>, model: &mut Model) 
 
 /// A master loses the connections of all its replicas, takes writes, and gets the replicas back one after the other.
 pub(super) fn disconnect_replicas(script: &mut Script<'_, '_>, model: &mut Model) {
-    let (master, length_ms) = (model.owner(0).to_owned(), script.dice.between(500, 4000));
+    let master = model.owner(0).to_owned();
+    let length_ms = script.dice.between(500, 4000);
     let mut longest_ms = length_ms;
     for replica in &model.busy_shard().replicas {
         longest_ms += script.dice.between(300, 2500);
@@ -95,7 +97,8 @@ pub(super) fn resume_replication(script: &mut Script<'_, '_>, model: &mut Model)
 /// A replica connects again while a client waits for it. WAIT may count it only once it has the write (RP-24).
 pub(super) fn wait_for_replica(script: &mut Script<'_, '_>, model: &mut Model) {
     let Some(replica) = model.busy_shard().draw_replica(script) else { return };
-    let (master, is_late) = (model.owner(0).to_owned(), script.dice.one_in(2));
+    let master = model.owner(0).to_owned();
+    let is_late = script.dice.one_in(2);
     let count = model.busy_shard().replicas.len();
     configure(script, &master, "repl-backlog-ttl", "3600");
     script.add_for(LinkFault::reset_and_refuse().between(&master, &replica), 300);
@@ -110,7 +113,8 @@ pub(super) fn wait_for_replica(script: &mut Script<'_, '_>, model: &mut Model) {
 /// Both ends must keep an idle replication link, and give up a silent one (RP-12, RP-22).
 pub(super) fn time_out_link(script: &mut Script<'_, '_>, model: &mut Model) {
     let Some(replica) = model.busy_shard().draw_replica(script) else { return };
-    let (master, rivals) = (model.owner(0).to_owned(), model.busy_shard().replicas.len() - 1);
+    let master = model.owner(0).to_owned();
+    let rivals = model.busy_shard().replicas.len() - 1;
     let ends = [master.clone(), replica.clone()];
     configure(script, &master, "repl-ping-replica-period", "1");
     model.write(script);
@@ -132,7 +136,8 @@ pub(super) fn time_out_link(script: &mut Script<'_, '_>, model: &mut Model) {
 /// A master that requires all its replicas must refuse writes exactly while one of them lags (RP-23).
 pub(super) fn require_good_replicas(script: &mut Script<'_, '_>, model: &mut Model) {
     let Some(replica) = model.busy_shard().draw_replica(script) else { return };
-    let (master, count) = (model.owner(0).to_owned(), model.busy_shard().replicas.len());
+    let master = model.owner(0).to_owned();
+    let count = model.busy_shard().replicas.len();
     demand_ok(script, &master, &format!("CONFIG SET min-replicas-to-write {count} min-replicas-max-lag 3"));
     script.add(pause(host(&replica)));
     script.wait(1000);
@@ -149,7 +154,8 @@ pub(super) fn require_good_replicas(script: &mut Script<'_, '_>, model: &mut Mod
 /// A replica must hide an expired key, but leave its deletion to the master (RP-32).
 pub(super) fn expire_key(script: &mut Script<'_, '_>, model: &mut Model) {
     let Some(replica) = model.busy_shard().draw_replica(script) else { return };
-    let (master, key) = (model.owner(0), script.setup.busy.key(0, "brief"));
+    let master = model.owner(0);
+    let key = script.setup.busy.key(0, "brief");
     demand_ok(script, master, &format!("SET {key} 1 PX 150"));
     script.add_for(pause(host(master)), 600);
     script.wait(300);

@@ -16,7 +16,8 @@ pub(super) fn interrupt_shard(script: &mut Script<'_, '_>, model: &mut Model) {
     if model.slots[1].shard == shard {
         return;
     }
-    let (master, nodes) = (model.shards[shard].master.clone(), model.shards[shard].nodes());
+    let master = model.shards[shard].master.clone();
+    let nodes = model.shards[shard].nodes();
     save_keys(script, &nodes);
     script.add(Action::Crash(hosts(&nodes)));
     wait_until(script, event("fail", None, Some(&master)));

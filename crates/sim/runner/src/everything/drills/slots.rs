@@ -29,7 +29,8 @@ struct OpenSlot {
 
 impl OpenSlot {
     fn open(script: &mut Script<'_, '_>, model: &Model, slot: usize, target_shard: usize) -> OpenSlot {
-        let (source, target) = (model.owner(slot).to_owned(), model.shards[target_shard].master.clone());
+        let source = model.owner(slot).to_owned();
+        let target = model.shards[target_shard].master.clone();
         let number = script.setup.busy.number(slot);
         demand_ok(script, &target, &format!("CLUSTER SETSLOT {number} IMPORTING id-of:{source}"));
         demand_ok(script, &source, &format!("CLUSTER SETSLOT {number} MIGRATING id-of:{target}"));
@@ -61,7 +62,8 @@ impl OpenSlot {
 
     /// A first attempt to migrate the counter leaves it on the source (MG-5, MG-8). The target may have a copy.
     fn fail_to_migrate(&self, script: &mut Script<'_, '_>, model: &mut Model) {
-        let (source, plain) = (&self.source, self.migration(script, "", &["counter"]));
+        let source = &self.source;
+        let plain = self.migration(script, "", &["counter"]);
         demand(script, source, &self.migration(script, "", &["missing"]), equals("NOKEY"));
         match script.dice.between(0, 2) {
             0 => {
@@ -85,7 +87,8 @@ impl OpenSlot {
 
     /// The counter has moved, and only a client that asks may use it on the target (RD-8, RD-9, RD-13, RD-14).
     fn use_moved_key(&self, script: &mut Script<'_, '_>, model: &mut Model) {
-        let (key, number) = (counter(script, self.slot), self.number);
+        let key = counter(script, self.slot);
+        let number = self.number;
         let increment = format!("INCR {key}");
         let refused =
             script.dice.pick(&[format!("GET {key}"), increment.clone(), format!("EVAL return(1) 1 {key}")]);
@@ -102,7 +105,8 @@ impl OpenSlot {
 
 /// A busy slot moves to another shard, perhaps at the second attempt. An end of the move may restart half way.
 pub(super) fn move_slot(script: &mut Script<'_, '_>, model: &mut Model) {
-    let (slot, restarts) = (script.dice.pick(&[0, 1]), script.setup.has_aof() && script.dice.one_in(2));
+    let slot = script.dice.pick(&[0, 1]);
+    let restarts = script.setup.has_aof() && script.dice.one_in(2);
     if !restarts {
         let arguments = format!("BLPOP '{}' 0", script.setup.busy.key(slot, "queue"));
         demand_late_error(
@@ -125,7 +129,8 @@ pub(super) fn move_slot(script: &mut Script<'_, '_>, model: &mut Model) {
         open.fail_to_migrate(script, model);
     }
     open.migrate_all(script, if fails_first { " REPLACE" } else { "" });
-    let (source, target) = (&*open.source, &*open.target);
+    let source = &*open.source;
+    let target = &*open.target;
     if restarts {
         let end = script.dice.pick(&[source, target]);
         restart_at_once(script, end);
@@ -212,7 +217,8 @@ pub(super) fn claim_with_old_epoch(script: &mut Script<'_, '_>, model: &mut Mode
 
 /// All nodes delete a slot, its owner first, and another master adds it. Meanwhile nobody serves the slot (RD-2, ST-3).
 pub(super) fn reassign_empty_slot(script: &mut Script<'_, '_>, model: &mut Model) {
-    let (owner, (slot, key)) = (model.shards[model.empty_slot_shard].master.clone(), EMPTY_SLOT);
+    let owner = model.shards[model.empty_slot_shard].master.clone();
+    let (slot, key) = EMPTY_SLOT;
     let arguments = script.dice.pick(&[format!("SLOTS {slot}"), format!("SLOTSRANGE {slot} {slot}")]);
     demand_ok(script, &owner, &format!("CLUSTER DEL{arguments}"));
     demand_of_all(script, &model.nodes_except(&owner), &format!("CLUSTER DEL{arguments}"), equals("OK"));

@@ -94,7 +94,8 @@ pub(super) fn demand_in_any_form(
     [name, key]: [&str; 2],
     reply: &str,
 ) {
-    let (plain, is_error) = (format!("{name} {key}"), reply.ends_with(' '));
+    let plain = format!("{name} {key}");
+    let is_error = reply.ends_with(' ');
     let eval = if name == "GET" { "EVAL_RO" } else { "EVAL" };
     let in_script = format!("{eval} \"return redis.call(ARGV[1], KEYS[1])\" 1 {key} {name}");
     let lines = match script.setup.has_binaries().then(|| script.dice.between(0, 2)) {

@@ -15,7 +15,8 @@ fn command(at: &str, node: &str, line: &str) -> String {
 
 /// A run of Redis 8 with these entries, and then an audit with these keys.
 fn run(cluster: &str, entries: &[&str], at_s: u64, keys: &str) -> Summary {
-    let (entries, until_s) = (entries.join(", "), at_s + 18);
+    let entries = entries.join(", ");
+    let until_s = at_s + 18;
     let text = format!(
         r#"{{ "name": "x", "until": "{until_s}s",
              "cluster": {{ {cluster}, "version": "redis-8", "config-file": "writable", "settings": {{

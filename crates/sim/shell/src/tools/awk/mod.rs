@@ -229,7 +229,8 @@ impl Awk<'_> {
             }
             _ if separator.len() == 1 => text.split(separator).map(str::to_owned).collect(),
             _ => {
-                let (mut fields, mut start) = (Vec::new(), 0);
+                let mut fields = Vec::new();
+                let mut start = 0;
                 for found in self
                     .regex(separator)?
                     .matches(text, usize::MAX, self.shell)?
@@ -272,7 +273,8 @@ impl Awk<'_> {
             }
             Target::Named(name) => _ = self.variables.insert(name.clone(), value),
             Target::Field(0) => {
-                let (line, separator) = (self.text(value)?, self.text(self.variable("FS"))?);
+                let line = self.text(value)?;
+                let separator = self.text(self.variable("FS"))?;
                 self.fields = self.split(&line, &separator)?;
                 self.fields.insert(0, line);
             }
@@ -348,7 +350,8 @@ impl Awk<'_> {
             _ => (),
         }
         let right = self.value(right)?;
-        let (first, second) = (left.number(), right.number());
+        let first = left.number();
+        let second = right.number();
         let order = || match left.comparable().zip(right.comparable()) {
             Some(_) => Ok::<_, Flow>((first + 0.0).total_cmp(&(second + 0.0))),
             None => Ok(self.text(left.clone())?.cmp(&self.text(right.clone())?)),
@@ -387,7 +390,8 @@ impl Awk<'_> {
                 count(self.text_of(text)?.find(&self.text_of(part)?).map_or(0, |at| at + 1))
             }
             ("substr", [text, start, length @ ..]) if length.len() < 2 => {
-                let (text, start) = (self.text_of(text)?, self.value(start)?.number());
+                let text = self.text_of(text)?;
+                let start = self.value(start)?.number();
                 let length = length
                     .first()
                     .map(|it| self.value(it))
@@ -401,7 +405,8 @@ impl Awk<'_> {
                 )
             }
             ("match", [text, pattern]) => {
-                let (text, pattern) = (self.text_of(text)?, self.pattern(pattern)?);
+                let text = self.text_of(text)?;
+                let pattern = self.pattern(pattern)?;
                 let found = self.regex(&pattern)?.matches(&text, 1, shell)?.first().map(whole);
                 let start = count(found.as_ref().map_or(0, |it| it.start + 1));
                 self.variables
@@ -432,7 +437,8 @@ impl Awk<'_> {
                 count(parts.len())
             }
             ("sub" | "gsub", [pattern, by, target @ ..]) if target.len() < 2 => {
-                let (pattern, by) = (self.pattern(pattern)?, self.text_of(by)?);
+                let pattern = self.pattern(pattern)?;
+                let by = self.text_of(by)?;
                 let target = target.first().map_or(Ok(Target::Field(0)), |it| self.target(it))?;
                 if by.contains('\\') {
                     return Err(refuse());
@@ -451,7 +457,8 @@ impl Awk<'_> {
     fn substitute(&mut self, pattern: &str, by: &str, target: &Target, most: usize) -> Result<usize, Flow> {
         let text = self.text(self.load(target))?;
         let found = self.regex(pattern)?.matches(&text, most, self.shell)?;
-        let (mut result, mut start) = (String::new(), 0);
+        let mut result = String::new();
+        let mut start = 0;
         for range in found.iter().map(whole) {
             self.shell
                 .meter()
@@ -468,9 +475,12 @@ impl Awk<'_> {
 
     /// `printf` and `sprintf`
     fn format(&mut self, expressions: &[Expression]) -> Result<String, Flow> {
-        let (format, shell) = (self.text_of(&expressions[0])?, self.shell);
+        let format = self.text_of(&expressions[0])?;
+        let shell = self.shell;
         let refuse = || shell.refuse(format_args!("the format \"{format}\" with these values in awk"));
-        let (mut values, mut rest, mut result) = (expressions[1..].iter(), format.as_str(), String::new());
+        let mut values = expressions[1..].iter();
+        let mut rest = format.as_str();
+        let mut result = String::new();
         while let Some((before, after)) = rest.split_once('%') {
             result += before;
             rest = after;

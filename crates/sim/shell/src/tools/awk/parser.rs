@@ -61,7 +61,8 @@ const RESERVED: [&str; 28] = [
 ];
 
 pub(super) fn parse(text: &str) -> Option<Program> {
-    let (mut reader, mut program) = (Reader { rest: text, depth: 0, is_printed: false }, Program::default());
+    let mut reader = Reader { rest: text, depth: 0, is_printed: false };
+    let mut program = Program::default();
     loop {
         reader.skip(" \t\n;");
         if reader.rest.is_empty() {
@@ -204,7 +205,9 @@ impl<'t> Reader<'t> {
         if self.is_at_end() {
             return Some(Vec::new());
         }
-        if let Some(values) = self.arguments().filter(|_| self.is_at_end()) {
+        if let Some(values) = self.arguments()
+            && self.is_at_end()
+        {
             return Some(values);
         }
         (self.rest, self.is_printed) = (start, true);
@@ -262,7 +265,8 @@ impl<'t> Reader<'t> {
 
     fn operation(&mut self, level: usize) -> Option<Expression> {
         let Some(signs) = LEVELS.get(level) else { return self.operand() };
-        let (first, mut others) = (self.operation(level + 1)?, Vec::new());
+        let first = self.operation(level + 1)?;
+        let mut others = Vec::new();
         loop {
             let rest = self.next();
             let fits = |sign: &&&str| match **sign {
@@ -322,7 +326,8 @@ impl<'t> Reader<'t> {
         } else if self.take("/") {
             return Some(Expression::Regex(self.delimited('/')?.to_owned()));
         }
-        let (rest, word) = (self.next(), self.word());
+        let rest = self.next();
+        let word = self.word();
         if word.starts_with(|letter: char| letter.is_ascii_digit()) {
             let length = rest.find(|it: char| !it.is_ascii_alphanumeric() && it != '.').unwrap_or(rest.len());
             self.rest = &rest[length..];

@@ -91,7 +91,8 @@ mod tests {
 
     /// The times at which a write is overdue, if the event loop runs every 100 ms for 3 s.
     fn overdue_ms(name: &str, value: &str) -> Vec<u64> {
-        let (mut syncs, mut settings) = (after_write(), Settings::default());
+        let mut syncs = after_write();
+        let mut settings = Settings::default();
         assert_eq!(settings.set(name, value), Ok(()));
         let times = (1..=30).map(|step| 100 * step);
         times.filter(|ms| syncs.take_overdue(Nanos::from_millis(*ms), limit_of(&settings)) > 0).collect()
@@ -107,7 +108,8 @@ mod tests {
 
     #[test]
     fn a_pause_does_not_count_and_a_further_write_does_not_begin_the_wait_again() {
-        let (mut syncs, limit) = (after_write(), Some(LONGEST_STEP));
+        let mut syncs = after_write();
+        let limit = Some(LONGEST_STEP);
         assert_eq!(syncs.take_overdue(Nanos::from_secs(60), limit), 0);
         syncs.note_write(AOF, "/data/appendonlydir/appendonly.aof.2.incr.aof");
         assert_eq!(syncs.take_overdue(Nanos::from_secs(61), limit), 1);

@@ -140,7 +140,8 @@ impl Connections {
         quirks: &mut Quirks,
         cx: &mut HostContext<'_>,
     ) -> Result<(), BinaryError> {
-        let (socket, end) = (self.next_accepted_socket(), End::Acceptor);
+        let socket = self.next_accepted_socket();
+        let end = End::Acceptor;
         let translator = Some(Translator::for_connection(conn, end, cx)?);
         let peer =
             if cx.io.node_at_end(conn, End::Opener).is_some() { Peer::HasAnswered } else { Peer::Client };
@@ -274,12 +275,16 @@ impl Connections {
         server: &mut InspectedServer,
         cx: &mut HostContext<'_>,
     ) -> bool {
-        let Some(port) = self.client_port.filter(|_| !self.queued_console_commands.is_empty()) else {
+        let Some(port) = self.client_port else {
             return false;
         };
+        if self.queued_console_commands.is_empty() {
+            return false;
+        }
         let [local, remote] = [port, CONSOLE_PORT].map(|port| (Ipv4Addr::LOCALHOST, port).into());
         for (connection, commands) in std::mem::take(&mut self.queued_console_commands) {
-            let (socket, mut bytes) = (self.next_accepted_socket(), Vec::new());
+            let socket = self.next_accepted_socket();
+            let mut bytes = Vec::new();
             let mut replies = Replies::default();
             for command in &commands {
                 command.write_resp(&mut bytes);
@@ -300,7 +305,10 @@ impl Connections {
         server: &mut InspectedServer,
         cx: &mut HostContext<'_>,
     ) -> bool {
-        let Some(port) = self.client_port.filter(|_| !self.sessions.queued.is_empty()) else { return false };
+        let Some(port) = self.client_port else { return false };
+        if self.sessions.queued.is_empty() {
+            return false;
+        }
         let [local, remote] = [port, CONSOLE_PORT].map(|port| (Ipv4Addr::LOCALHOST, port).into());
         for (session, commands) in std::mem::take(&mut self.sessions.queued) {
             let socket = match self.sessions.socket_of(&session.name) {

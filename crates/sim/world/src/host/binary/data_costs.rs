@@ -19,7 +19,8 @@ const HEADER_BYTES: usize = 4096;
 
 /// The command line arguments that make the server sleep for high costs per key.
 pub(super) fn delay_arguments(process: &ProcessSpec, settings: &Settings) -> Vec<String> {
-    let (save_ns, load_ns) = (process.save_per_key.as_nanos(), process.load_per_key.as_nanos());
+    let save_ns = process.save_per_key.as_nanos();
+    let load_ns = process.load_per_key.as_nanos();
     let micros = |cost_ns: u64, setting| ((cost_ns + key_delay_ns(setting)) / 1000).min(i32::MAX as u64);
     let mut arguments = Vec::new();
     if save_ns >= SLEEP_THRESHOLD_NS {
@@ -44,7 +45,8 @@ pub(super) fn save_duration(file: &[u8], written: &[u8], process: &ProcessSpec) 
 
 /// The time to load the bytes that were `read` from `file`.
 pub(super) fn load_duration(file: &[u8], read: &[u8], process: &ProcessSpec) -> Span {
-    let (per_key_ns, length) = (charged_ns(process.load_per_key.as_nanos()), read.len() as u64);
+    let per_key_ns = charged_ns(process.load_per_key.as_nanos());
+    let length = read.len() as u64;
     let keys_ns = if is_rdb(file) {
         (announced_key_count(file) * per_key_ns).saturating_mul(length) / file.len() as u64
     } else if matches!(file.first(), Some(b'*' | b'#')) {

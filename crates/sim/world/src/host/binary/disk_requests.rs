@@ -135,7 +135,8 @@ impl DiskRequests {
         quirks: &mut Quirks,
         cx: &mut HostContext<'_>,
     ) -> DiskProgress {
-        let (now, uses_disk) = (cx.now(), self.files.writes_to_data_disk(&request, cx.machine));
+        let now = cx.now();
+        let uses_disk = self.files.writes_to_data_disk(&request, cx.machine);
         if uses_disk && std::mem::take(&mut self.is_next_write_postponed) {
             cx.wake_after(Span::ZERO, Wakeup::Binary(BinaryWakeup::Disk(id)));
             self.pending.insert(id, (task, Stage::Stalled(request)));
@@ -273,7 +274,8 @@ fn done(id: RequestId, task: Task, result: Result<FileAnswer, FileError>) -> Dis
 
 /// Adds an fsync that has just completed to the journal, if the caller of the world asked for fsyncs.
 fn record_fsync(task: Task, file: Option<String>, since: Nanos, cx: &mut HostContext<'_>) {
-    let (place, to_ns) = (cx.place(), cx.now().0);
+    let place = cx.place();
+    let to_ns = cx.now().0;
     let Some(fsyncs) = &mut cx.io.journal.fsyncs else { return };
     let caller = match task {
         Task::MainThread => FsyncCaller::Process,

@@ -26,8 +26,10 @@ struct Waiting {
 impl OpenExchanges {
     pub(super) fn note_commands(&mut self, socket: SocketId, commands: &[Command], cx: &mut HostContext<'_>) {
         let node = cx.io.directory.name(host_of(cx.place())).to_owned();
-        let (now_ns, history) = (cx.now().0, cx.schedule.fingerprint().finish().0);
-        let (waiting, exchanges) = (self.0.entry(socket).or_default(), cx.io.binaries.exchanges_mut());
+        let now_ns = cx.now().0;
+        let history = cx.schedule.fingerprint().finish().0;
+        let waiting = self.0.entry(socket).or_default();
+        let exchanges = cx.io.binaries.exchanges_mut();
         for command in commands {
             waiting.conversation.ask(command, None);
             if !waiting.conversation.is_irregular()
@@ -44,7 +46,8 @@ impl OpenExchanges {
         let Some(waiting) = self.0.get_mut(&socket).filter(|_| !matches!(reply, Reply::Push(_))) else {
             return cx.transcribe(|_| Act::Reply(reply.clone()));
         };
-        let (place, now) = (cx.place(), cx.now());
+        let place = cx.place();
+        let now = cx.now();
         let is_irregular = waiting.conversation.is_irregular();
         let index =
             if let Paired::Complete(asked) = waiting.conversation.answer(reply) { asked.note } else { None };

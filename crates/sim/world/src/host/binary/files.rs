@@ -291,7 +291,8 @@ impl Files {
         if !self.names_in(to, machine).is_empty() {
             return Err(FileError::NotEmpty);
         }
-        let (names, mut done) = (self.names_in(from, machine), now);
+        let names = self.names_in(from, machine);
+        let mut done = now;
         self.directories.insert(to.to_owned());
         for name in names {
             done =

@@ -99,7 +99,8 @@ impl ServerProcess for HostedBinary {
 
     #[inline(never)]
     fn receive_message(&mut self, socket: Socket, payload: Payload, cx: &mut HostContext<'_>) {
-        let (Socket { conn, end, label }, host) = (socket, host_of(cx.place()));
+        let Socket { conn, end, label } = socket;
+        let host = host_of(cx.place());
         self.receive(Delivery { host, conn, end, label, what: What::Message(payload) }, cx);
     }
 
@@ -284,7 +285,8 @@ impl HostedBinary {
         }
         let mut steps = std::mem::take(&mut self.steps);
         let wait = self.server.run(self.timer.read_clocks(cx), &mut cx.io.registry, &mut steps);
-        let (mut has_answers, mut has_exited) = (false, false);
+        let mut has_answers = false;
+        let mut has_exited = false;
         for step in steps.drain(..) {
             match step {
                 // A disk trap has killed the process, which never got this far.
@@ -461,7 +463,8 @@ fn provide_config_file(cx: &mut HostContext<'_>) {
 
 /// Collects everything that the host's next process depends on.
 fn describe_launch(tuning: Tuning, cx: &HostContext<'_>) -> Launch {
-    let (io, place) = (&*cx.io, cx.place());
+    let io = &*cx.io;
+    let place = cx.place();
     let host_name = io.directory.name(host_of(place));
     let mut arguments = io.binaries.arguments(place);
     arguments.extend(data_costs::delay_arguments(&io.scenario.process, &cx.machine.settings));

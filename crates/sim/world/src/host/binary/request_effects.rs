@@ -114,8 +114,11 @@ impl RequestEffects {
             for setter in &mut answered {
                 setter.shown.drain(..).for_each(|ttl| cx.io.requests.note_ttl(*conn, setter.number, ttl));
             }
-            if let Some(before) = open.expiries.as_mut().filter(|_| answered.iter().any(Setter::hides_ttls)) {
-                let (after, now_ms) = (expiries(server)?, cx.machine.clock.wall_ns(cx.now()) / 1_000_000);
+            if let Some(before) = open.expiries.as_mut()
+                && answered.iter().any(Setter::hides_ttls)
+            {
+                let after = expiries(server)?;
+                let now_ms = cx.machine.clock.wall_ns(cx.now()) / 1_000_000;
                 let ttls = after.changed_since(before).filter_map(|(key, expiry)| {
                     NewTtl::until(key, expiry.first_ms(), now_ms, expiry.is_of_field())
                 });
@@ -186,7 +189,8 @@ fn attribute<'a>(
     ttls: impl Iterator<Item = NewTtl>,
     setters: impl Iterator<Item = &'a Setter>,
 ) -> impl Iterator<Item = (u64, NewTtl)> {
-    let (mut by_key, mut by_slot) = (BTreeMap::new(), BTreeMap::new());
+    let mut by_key = BTreeMap::new();
+    let mut by_slot = BTreeMap::new();
     for Setter { number, keys, is_script, .. } in setters {
         keys.iter().for_each(|key| _ = by_key.entry(key.clone()).or_insert(*number));
         if *is_script {

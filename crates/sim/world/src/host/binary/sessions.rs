@@ -32,8 +32,8 @@ impl Sessions {
             self.forget(socket);
             return Input::EndOfStream(socket);
         }
-        let ((_, replies), mut bytes) =
-            (self.open.entry(socket).or_insert((name, Replies::default())), Vec::new());
+        let (_, replies) = self.open.entry(socket).or_insert((name, Replies::default()));
+        let mut bytes = Vec::new();
         for command in commands {
             command.write_resp(&mut bytes);
             replies.note_command(command);

@@ -32,7 +32,9 @@ impl ModelProcess {
             cx.record(None, Event::Exited { why: rcsim_observe::reason::ExitCause::UnusablePort });
             return None;
         }
-        let (now, ports, machine) = (cx.now(), cx.io.addresses.ports(cx.place()), &mut *cx.machine);
+        let now = cx.now();
+        let ports = cx.io.addresses.ports(cx.place());
+        let machine = &mut *cx.machine;
         let boot = Boot {
             settings: machine.settings.clone(),
             port: ports.client,
@@ -43,7 +45,8 @@ impl ModelProcess {
             behaviour: machine.behaviour,
         };
         let mut effects = std::mem::take(&mut cx.io.effects);
-        let (now_ms, registry) = (machine.clock.wall_ms(now), &mut cx.io.registry);
+        let now_ms = machine.clock.wall_ms(now);
+        let registry = &mut cx.io.registry;
         let out = &mut Context::new(now_ms, registry, &mut machine.random, &mut effects);
         let booted = match standalone {
             Some(standalone) => Ok(Node::boot_standalone(boot, standalone, out)),
@@ -72,7 +75,9 @@ impl ModelProcess {
         build: impl FnOnce(LongRunning, &mut Disk, &mut Context<'_>) -> Node,
         cx: &mut HostContext<'_>,
     ) -> Option<Box<ModelProcess>> {
-        let (now, ports, machine) = (cx.now(), cx.io.addresses.ports(cx.place()), &mut *cx.machine);
+        let now = cx.now();
+        let ports = cx.io.addresses.ports(cx.place());
+        let machine = &mut *cx.machine;
         let state = LongRunning {
             settings: machine.settings.clone(),
             behaviour: machine.behaviour,
@@ -82,7 +87,8 @@ impl ModelProcess {
             replication_id,
         };
         let mut effects = std::mem::take(&mut cx.io.effects);
-        let (now_ms, registry) = (machine.clock.wall_ms(now), &mut cx.io.registry);
+        let now_ms = machine.clock.wall_ms(now);
+        let registry = &mut cx.io.registry;
         let out = &mut Context::new(now_ms, registry, &mut machine.random, &mut effects);
         let node = build(state, &mut machine.disk, out);
         let mut process = ModelProcess::start(node, cx);

@@ -42,7 +42,8 @@ impl ModelProcess {
     /// Passes on the background writes since `since_ns`, and schedules the next ones.
     pub(super) fn pass_bulk_writes(&mut self, since_ns: u64, cx: &mut HostContext<'_>) {
         let Some(rates) = cx.io.write_rates.as_ref().map(Arc::clone) else { return };
-        let (node, now_ns) = (self.node.observed(), cx.now().0);
+        let node = self.node.observed();
+        let now_ns = cx.now().0;
         let Some((rate, _)) = node.peer(node.me()).and_then(|me| rates.of_slots(&me.slots, 0)) else {
             return Self::await_bulk_writes(cx);
         };

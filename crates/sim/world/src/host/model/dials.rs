@@ -45,8 +45,10 @@ impl ModelProcess {
 
     /// Takes the dials to closed ports out and sends them together, if there are enough.
     fn open_burst(&mut self, dials: &mut Vec<(LinkId, SocketAddr)>, cx: &mut HostContext<'_>) {
-        let (host, ip) = (host_of(cx.place()), cx.own_ip());
-        let (mut burst, mut others) = (Vec::with_capacity(dials.len()), Vec::new());
+        let host = host_of(cx.place());
+        let ip = cx.own_ip();
+        let mut burst = Vec::with_capacity(dials.len());
+        let mut others = Vec::new();
         for &(link, to) in dials.iter() {
             match cx.io.addresses.route_connection(ip, to) {
                 Some(target) if cx.io.network.leads_to_closed_port(host, target) => {

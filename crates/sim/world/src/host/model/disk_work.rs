@@ -84,7 +84,8 @@ impl DiskTask {
 
     /// Adds the fsync that has just completed to the journal, if the caller of the world asked for fsyncs.
     fn record_fsync(&self, cx: &mut HostContext<'_>) {
-        let (place, to_ns) = (cx.place(), cx.now().0);
+        let place = cx.place();
+        let to_ns = cx.now().0;
         let Some(fsyncs) = &mut cx.io.journal.fsyncs else { return };
         let file = match &self.request.steps[self.step] {
             DiskStep::Fsync { file } => Some(file.to_string()),
@@ -169,9 +170,12 @@ impl ModelProcess {
         if cx.machine.is_paused() {
             return self.due_disk_tasks.push(number);
         }
-        let Some(mut task) = self.disk_tasks.remove(&number).filter(|_| cx.machine.has_process()) else {
+        let Some(mut task) = self.disk_tasks.remove(&number) else {
             return;
         };
+        if !cx.machine.has_process() {
+            return;
+        }
         match self.run_disk_steps(&mut task, cx) {
             TaskProgress::Done(answer) => return self.pass_to_node(Input::Disk(answer), cx),
             TaskProgress::ContinuesAt(at) => cx.wake_after(at - cx.now(), Wakeup::DiskTask(number)),
@@ -236,7 +240,9 @@ impl ModelProcess {
 
     /// Begins the current step of a disk request. Returns `None` if the step succeeded without taking time.
     fn begin_disk_step(&self, task: &mut DiskTask, cx: &mut HostContext<'_>) -> Option<TaskProgress> {
-        let (now, step, disk) = (cx.now(), &task.request.steps[task.step], &mut cx.machine.disk);
+        let now = cx.now();
+        let step = &task.request.steps[task.step];
+        let disk = &mut cx.machine.disk;
         task.fsync_started = now;
         let fsync = match step {
             DiskStep::Fsync { file } => Some(disk.fsync(now, file)),

@@ -330,7 +330,8 @@ impl ModelProcess {
 
     fn connect_to_master(&mut self, to: SocketAddr, cx: &mut HostContext<'_>) {
         let Some(conn) = cx.connect(to, SocketUse::Master) else { return };
-        let (before, place) = (self.sockets.master.replace(conn), cx.place());
+        let before = self.sockets.master.replace(conn);
+        let place = cx.place();
         assert!(before.is_none(), "{place} has to close its connection to a master before it opens one");
     }
 }

@@ -247,7 +247,8 @@ impl ModelProcess {
         if let Some(unix_ms) = cx.io.key_clock_of_host(now_ms, cx.now()) {
             node.set_key_clock(unix_ms);
         }
-        let (registry, effects) = (&mut cx.io.registry, &mut cx.io.effects);
+        let registry = &mut cx.io.registry;
+        let effects = &mut cx.io.effects;
         call(node, &mut Context::new(now_ms, registry, &mut cx.machine.random, effects));
         Self::note_refusals(node, cx.machine, cx.schedule.now());
     }

@@ -121,7 +121,8 @@ impl ModelProcess {
         if !self.can_take_input(cx) {
             return false;
         }
-        let (now, busy_until) = (cx.now(), self.event_loop.busy_until);
+        let now = cx.now();
+        let busy_until = self.event_loop.busy_until;
         if now >= busy_until && cx.machine.slow_loops.is_empty() {
             return true;
         }
@@ -172,7 +173,8 @@ impl ModelProcess {
             self.read_console_input(cx);
             return false;
         }
-        let (now, busy_until) = (cx.now(), self.event_loop.busy_until);
+        let now = cx.now();
+        let busy_until = self.event_loop.busy_until;
         if busy_until > now {
             self.block_process_for(Hold::Busy, busy_until - now, cx);
             return false;
@@ -234,7 +236,8 @@ impl ModelProcess {
     /// Writes to the links that have had queued messages since the previous iteration, or `only` to one such link.
     /// These links are writable in this iteration, so their messages leave before nodes.conf is saved (LP-10).
     fn flush_links_before_save(&mut self, only: Option<LinkId>, cx: &mut HostContext<'_>) {
-        let (previous, sockets) = (self.event_loop.previous_iteration_number(), &self.sockets);
+        let previous = self.event_loop.previous_iteration_number();
+        let sockets = &self.sockets;
         let is_writable = |link: LinkId| {
             only.is_none_or(|it| it == link) && sockets.was_written_in_iteration(link, previous)
         };
@@ -289,7 +292,8 @@ fn group_by_socket(inbox: &mut VecDeque<InboxItem>) {
     let mut seen = [0_u64; 32];
     let may_repeat = items.chunk_by(|one, next| socket(one) == socket(next)).any(|run| {
         let hash = (run[0].socket.conn.place().wrapping_mul(0x9e37_79b9) >> 21) as usize;
-        let (word, bit) = (&mut seen[hash / 64], 1 << (hash % 64));
+        let word = &mut seen[hash / 64];
+        let bit = 1 << (hash % 64);
         std::mem::replace(word, *word | bit) & bit != 0
     });
     if may_repeat {

@@ -18,7 +18,8 @@ pub(super) fn of_command(command: &Command) -> (Command, u32) {
     if command.resp_len() <= 2 * LONGEST_VALUE as u64 {
         return (command.clone(), key_words);
     }
-    let (mut kept, mut bytes) = (Vec::new(), 0);
+    let mut kept = Vec::new();
+    let mut bytes = 0;
     for (index, whole) in (0..u32::BITS - 1).zip(command.words()) {
         let mut word = cut(whole, if key_words >> index & 1 == 1 { LONGEST_KEY } else { LONGEST_VALUE });
         // The scripts of a library often begin alike.

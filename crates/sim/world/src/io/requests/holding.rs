@@ -54,10 +54,14 @@ impl Io {
         let Some(connection) = connections.get_mut(&conn).filter(|it| it.unsent.is_empty()) else { return };
         let queued = connection.conversation.transaction().unwrap_or_default();
         let sender = &senders[connection.sender];
-        let Some(node) = connection.node.filter(|_| waiters.may_lose(sender, commands, queued)) else {
+        let Some(node) = connection.node else {
             return;
         };
-        let (network, port) = (&self.network, self.addresses.client_address(node).port());
+        if !waiters.may_lose(sender, commands, queued) {
+            return;
+        }
+        let network = &self.network;
+        let port = self.addresses.client_address(node).port();
         let to_nodes = network.ends_of(host_of(node)).into_iter().filter(|(link, end)| {
             network.port_of(*link) == Some(port)
                 && network
@@ -91,7 +95,8 @@ impl Io {
     pub(crate) fn pass_commands(&mut self, conn: ConnId, may_wait: bool, schedule: &mut Schedule) {
         let Requests { senders, connections, waiters, .. } = &mut self.requests;
         let Some(connection) = connections.get_mut(&conn).filter(|it| !it.is_reset) else { return };
-        let (sender, node) = (&mut senders[connection.sender], connection.node);
+        let sender = &mut senders[connection.sender];
+        let node = connection.node;
         let is_binary = node.is_none_or(|node| self.binaries.binary_of(node).is_some());
         let mut batch = Vec::with_capacity(connection.unsent.len());
         while let Some((command, sent)) = connection.unsent.front()
@@ -100,7 +105,8 @@ impl Io {
         {
             let transaction = connection.conversation.transaction();
             let queued = transaction.filter(|_| command.is(0, "EXEC"));
-            let (number, request) = (sent.number, (command, queued.unwrap_or_default()));
+            let number = sent.number;
+            let request = (command, queued.unwrap_or_default());
             let is_only_queued = transaction.is_some() && queued.is_none();
             if may_wait && !waiters.is_empty() && !is_only_queued && !connection.has_triggered {
                 let passing = Passing {
@@ -217,9 +223,11 @@ impl Requests {
         schedule: &mut Schedule,
     ) -> Option<Reply> {
         let Some(connection) = self.connections.get_mut(&conn) else { return Some(reply) };
-        let (meaning, node) = (connection.conversation.answer(&reply), connection.node);
+        let meaning = connection.conversation.answer(&reply);
+        let node = connection.node;
         if let Some(asked) = completed(&meaning) {
-            let (sender, number) = (&mut self.senders[connection.sender], asked.note.number);
+            let sender = &mut self.senders[connection.sender];
+            let number = asked.note.number;
             sender.note_reply(
                 number,
                 &reply,
@@ -233,7 +241,8 @@ impl Requests {
                 }
             }
             if !self.waiters.is_empty() && !connection.is_closed && !connection.is_reset {
-                let (moment, request) = (RequestMoment::BeforeReply, (&asked.command, &asked.queued[..]));
+                let moment = RequestMoment::BeforeReply;
+                let request = (&asked.command, &asked.queued[..]);
                 let passing = Passing { moment, conn, node, sender, number, request, reply: Some(&reply) };
                 schedule_entries(self.waiters.count(passing), node, schedule);
             }
@@ -261,15 +270,18 @@ impl Requests {
         let (What::Message(payload), Some(connection)) = (what, self.connections.get_mut(&conn)) else {
             return Vec::new();
         };
-        let (replies, mut due) = (replies_of(payload), Vec::new());
-        let (sender, node) = (&self.senders[connection.sender], connection.node);
+        let replies = replies_of(payload);
+        let mut due = Vec::new();
+        let sender = &self.senders[connection.sender];
+        let node = connection.node;
         for (reply, index) in replies.iter().zip(connection.arrived..) {
             if self.waiters.is_empty() {
                 break;
             }
             let Some(asked) = connection.unread.get(index).and_then(completed) else { continue };
-            let (moment, number, request) =
-                (RequestMoment::After, asked.note.number, (&asked.command, &asked.queued[..]));
+            let moment = RequestMoment::After;
+            let number = asked.note.number;
+            let request = (&asked.command, &asked.queued[..]);
             due.extend(self.waiters.count(Passing {
                 moment,
                 conn,

@@ -104,7 +104,8 @@ impl Sender {
 
     /// The numbers of the requests that have become old enough to be overdue since the last call, if one of them is.
     pub(super) fn take_overdue(&mut self, now_ns: u64) -> Option<Range<u64>> {
-        let (first, mut is_any_overdue) = (self.first_recent.max(self.log.forgotten()), false);
+        let first = self.first_recent.max(self.log.forgotten());
+        let mut is_any_overdue = false;
         self.first_recent = first;
         // The slowest round trip without its margin, because timeouts of 100 ms are common.
         let due_ns = (self.late_ns - LATE_NS).max(LATE_NS);
@@ -204,7 +205,9 @@ impl Sender {
     }
 
     pub(super) fn doubt_changes(&mut self, asked: &Asked<Sent>) {
-        if let Some(logged) = self.log.get_mut(asked.note.number).filter(|_| may_write(&asked.command)) {
+        if let Some(logged) = self.log.get_mut(asked.note.number)
+            && may_write(&asked.command)
+        {
             logged.has_changed_data = None;
         }
     }

@@ -134,7 +134,8 @@ impl Waiters {
 
 impl Waiter {
     fn matches(&self, Passing { moment, sender, number, request, reply, .. }: Passing<'_>) -> bool {
-        let (filter, (command, queued)) = (&self.filter, request);
+        let filter = &self.filter;
+        let (command, queued) = request;
         // A redirected, refused or queued command was not executed.
         if moment != filter.moment_for(self.action)
             || filter.host.as_ref().is_some_and(|host| host != sender.name())
@@ -167,7 +168,8 @@ fn has_name(command: &Command, name: &str) -> bool {
 }
 
 fn has_key(filter: &RequestFilter, command: &Command) -> bool {
-    let (keys, arguments) = (keys_of(command).unwrap_or_default(), || command.words().skip(1));
+    let keys = keys_of(command).unwrap_or_default();
+    let arguments = || command.words().skip(1);
     let fits = |pattern: &String| match keys.is_empty() {
         true => arguments().any(|word| matches_glob(pattern.as_bytes(), word)),
         false => keys.iter().any(|key| matches_glob(pattern.as_bytes(), key)),

@@ -21,7 +21,8 @@ const SYN_RETRIES: u64 = 6;
 impl Application {
     /// Starts to connect to the name or the IP address of a node.
     pub(crate) fn connect(&mut self, name: &str, port: u16, cx: &mut ClusterContext<'_>) -> StreamId {
-        let (id, now_ns) = (cx.io.directory.next_stream_id(), cx.schedule.now().0);
+        let id = cx.io.directory.next_stream_id();
+        let now_ns = cx.schedule.now().0;
         if !self.is_alive() {
             return id;
         }
@@ -30,7 +31,9 @@ impl Application {
         let route = ip.and_then(|ip| cx.io.addresses.route_connection(own_ip, SocketAddr::new(ip, port)));
         let conn = route.map(|to| cx.io.connect(self.host, to, SocketUse::Application(id), cx.schedule));
         let node = route.and_then(|(host, _)| cx.io.directory.place_of(host));
-        if let Some(conn) = conn.filter(|_| node.is_some()) {
+        if let Some(conn) = conn
+            && node.is_some()
+        {
             if !node.is_some_and(|node| cx.io.directory.only_serves(node)) {
                 cx.io.requests.open(conn, self.host, (id.0, node), now_ns);
             }
@@ -56,11 +59,14 @@ impl Application {
     /// Sets the options of a program's socket, and limits its buffers.
     pub(crate) fn set_options(&mut self, id: StreamId, options: TcpOptions, cx: &mut ClusterContext<'_>) {
         let Some(stream) = self.streams.get_mut(&id) else { return };
-        let (now, user_timeout) = (cx.schedule.now(), options.user_timeout_ms.map(Span::from_millis));
+        let now = cx.schedule.now();
+        let user_timeout = options.user_timeout_ms.map(Span::from_millis);
         stream.options = Some(options);
         stream.outflow.get_or_insert_with(Outflow::new).configure(options.send_buffer, user_timeout, now);
         let timeout = options.syn_retries.map(connect_timeout).into_iter().chain(user_timeout).min();
-        if let Some(timeout) = timeout.filter(|_| !stream.is_established) {
+        if let Some(timeout) = timeout
+            && !stream.is_established
+        {
             let left = Span(timeout.0.saturating_sub(now.0 - stream.opened_ns));
             self.set_timer(left, ApplicationTimer::Connect(id.0), cx);
         }

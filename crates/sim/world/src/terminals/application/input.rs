@@ -91,7 +91,8 @@ impl Application {
         let Some(stream) = self.streams.get_mut(&id) else { return };
         let passed = stream.end_parts(replies.first());
         let Stream { conversation, node, .. } = stream;
-        let (mut bytes, received_ns) = (Vec::new(), cx.schedule.now().0);
+        let mut bytes = Vec::new();
+        let received_ns = cx.schedule.now().0;
         for reply in replies {
             let earlier_replies = conversation.reply_count();
             let meaning = conversation.answer(reply);
@@ -102,7 +103,9 @@ impl Application {
                 Reply::Integer(count) if request.command.is(0, "WAIT") => u32::try_from(*count).ok(),
                 _ => None,
             };
-            let (client, connection, sent_ns) = (self.tally.client(), id.0, request.note);
+            let client = self.tally.client();
+            let connection = id.0;
+            let sent_ns = request.note;
             let receipt =
                 |node| Receipt { client, connection, earlier_replies, node, sent_ns, received_ns, replicas };
             cx.io.journal.receipts.extend(node.map(receipt));
@@ -140,7 +143,9 @@ impl Application {
             cx.io.requests.note_stray_connect(self.host, id.0, (stream.opened_ns, now_ns), end);
         }
         self.count_unanswered(&stream, why, now_ns);
-        if let Some(reply) = stream.error.and_then(ProtocolError::reply).filter(|_| error.is_none()) {
+        if let Some(reply) = stream.error.and_then(ProtocolError::reply)
+            && error.is_none()
+        {
             let mut bytes = Vec::new();
             reply.write_resp(RespVersion::Resp2, &mut bytes);
             self.events.push(HostEvent::Data(id, bytes));

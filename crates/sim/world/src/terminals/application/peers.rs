@@ -61,7 +61,8 @@ impl Application {
         else {
             return;
         };
-        let (network, now) = (&cx.io.network, cx.schedule.now());
+        let network = &cx.io.network;
+        let now = cx.schedule.now();
         let is_late = network.last_arrival(conn, end).is_some_and(|at| (at - now).0 > self.late_ns);
         if is_late || network.is_cut(self.host, peer) || !is_established && network.is_cut(peer, self.host) {
             cx.io.requests.note_trouble(self.host, now.0);

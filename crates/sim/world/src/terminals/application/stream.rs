@@ -97,7 +97,10 @@ impl Stream {
     }
 
     pub(super) fn write(&mut self, bytes: &[u8], cx: &mut ClusterContext<'_>) {
-        let Some((conn, end)) = self.socket().filter(|_| self.output == Output::Open) else { return };
+        let Some((conn, end)) = self.socket() else { return };
+        if self.output != Output::Open {
+            return;
+        }
         if self.peer.is_some() {
             for part in bytes.chunks(cx.io.part_bytes(conn, end, MessageClass::NONE) as usize) {
                 cx.io.send(conn, end, Payload::Bytes(part.into(), MessageClass::NONE), cx.schedule);
@@ -115,9 +118,11 @@ impl Stream {
 
     /// The bytes in the send buffer of the application on `host`; `None` if the connection has ended.
     pub(super) fn unacknowledged(&self, host: HostIx, cx: &mut ClusterContext<'_>) -> Option<u64> {
-        let (Io { network, inflows, .. }, now) = (&mut *cx.io, cx.schedule.now());
+        let Io { network, inflows, .. } = &mut *cx.io;
+        let now = cx.schedule.now();
         let (conn, end) = self.socket().filter(|(conn, end)| network.is_open(*conn, *end))?;
-        let (outflow, other) = (self.outflow.as_ref()?, network.host_of(conn, end.other())?);
+        let outflow = self.outflow.as_ref()?;
+        let other = network.host_of(conn, end.other())?;
         if !network.passes_signal(host, other) || !network.passes_signal(other, host) {
             return Some(outflow.unacknowledged());
         }
@@ -193,7 +198,10 @@ impl Stream {
 
     /// Sends the complete commands as one message, if the connection is established.
     pub(super) fn flush(&mut self, cx: &mut ClusterContext<'_>) {
-        let Some(conn) = self.conn.filter(|_| self.is_established) else { return };
+        let Some(conn) = self.conn else { return };
+        if !self.is_established {
+            return;
+        }
         let mut commands = Vec::new();
         while let Ok(Some(command)) =
             self.decoder.decode(&CommandLimits::default()).inspect_err(|it| self.error = Some(*it))

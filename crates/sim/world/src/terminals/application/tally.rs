@@ -145,7 +145,8 @@ impl Tally {
             _ => Requests { unanswered: count, ..Requests::default() },
         };
         self.misses.push((last_ns, requests));
-        let (client, why) = (self.client, why.into());
+        let client = self.client;
+        let why = why.into();
         self.failures.add_to_group(ClientFailure { client, node, why, kind, count, first_ns, last_ns });
     }
 }

@@ -24,7 +24,8 @@ impl Printer {
             Err(error) if error.error_len().is_none() => error.valid_up_to(),
             _ => buffer.len(),
         };
-        let (text, at_ns) = (String::from_utf8_lossy(&buffer[..end]).into_owned(), cx.schedule.now().0);
+        let text = String::from_utf8_lossy(&buffer[..end]).into_owned();
+        let at_ns = cx.schedule.now().0;
         buffer.drain(..end);
         let output = &mut cx.io.journal.programs[self.journal_index].output;
         match output.last_mut() {

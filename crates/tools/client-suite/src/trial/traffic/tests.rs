@@ -22,8 +22,8 @@ fn announcing_resends_excuses_a_repeated_write_only_if_a_reply_may_have_been_los
 fn messages_show_gaps_duplicates_and_wrong_channels() {
     let after = |messages: &[&str]| {
         let greeting = Greeting::parse(r#"{"client": "c", "version": "1", "workloads": ["pub-sub"]}"#);
-        let (mut traffic, mut log) =
-            (Traffic::new(Workload::PubSub, &greeting.expect("a greeting")), Log::new());
+        let mut traffic = Traffic::new(Workload::PubSub, &greeting.expect("a greeting"));
+        let mut log = Log::new();
         traffic.published = [((0, 1), 0), ((1, 2), 0), ((0, 3), 0)].into();
         for message in messages {
             traffic.note_message("{b}:news", message, &mut log).expect("no obstacle");
@@ -47,7 +47,8 @@ fn a_message_of_the_previous_test_is_an_obstacle_once_all_lanes_work_and_any_oth
         for (lane, tag) in TAGS.into_iter().enumerate().take(working) {
             for number in 10..10 + u64::from(STREAK) {
                 traffic.published.insert((lane, number), 0);
-                let (channel, message) = (format!("{tag}:news"), format!("{tag}:news #{number}"));
+                let channel = format!("{tag}:news");
+                let message = format!("{tag}:news #{number}");
                 traffic.note_message(&channel, &message, &mut log).expect("no obstacle");
             }
         }
@@ -91,8 +92,9 @@ fn findings_under(rules: Rules, milliseconds: u64, result: Result<Value, String>
     let mut traffic = Traffic::new(Workload::Commands, &Greeting::parse(line).expect("a greeting"));
     traffic.set_rules(rules);
     let is_seamless = rules.is_seamless;
-    let (request, sent, mut log) =
-        (Request::new(Workload::Commands, &["{b}"], 7, 1), Instant::now(), Log::new());
+    let request = Request::new(Workload::Commands, &["{b}"], 7, 1);
+    let sent = Instant::now();
+    let mut log = Log::new();
     traffic.lanes[0].pending =
         Some(Pending { id: 7, request, sent, count: 0, is_seamless, interfere_at: None });
     traffic.note_answer(7, result, sent + Duration::from_millis(milliseconds), &mut log);
@@ -112,7 +114,8 @@ fn an_error_after_an_idle_close_is_a_remark_unless_it_may_be_a_timeout() {
 
 #[test]
 fn a_request_may_have_timed_out_20_ms_before_its_timeout_but_no_earlier() {
-    let (error, resent) = (Err("timed out".to_owned()), Ok(json!(2_000_000_014)));
+    let error = Err("timed out".to_owned());
+    let resent = Ok(json!(2_000_000_014));
     for (result, check) in [(error, Check::Redirects), (resent, Check::RunsOnce)] {
         assert!(failures_after(480, result.clone()).is_empty(), "{result:?}");
         assert_eq!(failures_after(479, result), [check]);
@@ -136,8 +139,10 @@ fn a_possible_timeout_excuses_neither_a_redirect_nor_a_wrong_reply() {
 fn only_a_watch_that_is_open_during_a_seamless_step_may_end_with_a_redirect() {
     let fails = |workload: Workload, is_open_during_step: bool| {
         let greeting = Greeting::parse(r#"{"client": "c", "version": "1", "workloads": ["commands"]}"#);
-        let (mut traffic, mut log) = (Traffic::new(workload, &greeting.expect("a greeting")), Log::new());
-        let (request, sent) = (Request::new(workload, &["{b}"], 7, 1), Instant::now());
+        let mut traffic = Traffic::new(workload, &greeting.expect("a greeting"));
+        let mut log = Log::new();
+        let request = Request::new(workload, &["{b}"], 7, 1);
+        let sent = Instant::now();
         traffic.lanes[0].pending =
             Some(Pending { id: 7, request, sent, count: 0, is_seamless: true, interfere_at: None });
         if is_open_during_step {

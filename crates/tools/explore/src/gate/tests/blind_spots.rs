@@ -66,7 +66,8 @@ fn a_run_is_not_accused_of_what_the_other_could_not_show() {
         ("L10", LOSS, true),
         ("S10", CRASH, true),
     ] {
-        let (seen, unseen) = (showing(&[((kind, name), true)]), blind(hidden, "hidden", &[]));
+        let seen = showing(&[((kind, name), true)]);
+        let unseen = blind(hidden, "hidden", &[]);
         let mark = Mark::new(kind, name);
         assert_eq!(
             Pair::new(seen.clone(), unseen.clone()).accuses(Side::Patched, &mark),

@@ -81,7 +81,8 @@ fn the_place_of_a_crash_and_the_slot_of_a_difference_do_not_come_from_the_wordin
 #[test]
 fn setbacks_keep_their_stored_keys() {
     let scenario = super::parse(r#"{ "name": "short", "until": "1ms" }"#);
-    let (run, report) = (rcsim_runner::run(&scenario, &Options::seeded(1)), BinaryReport::default());
+    let run = rcsim_runner::run(&scenario, &Options::seeded(1));
+    let report = BinaryReport::default();
     let counts = setbacks::counts(&run, &RunFigures::of(&run, &report), &report);
     for key in include_str!("stored_setbacks.txt").lines() {
         assert!(counts.iter().any(|(own, _)| own.key() == key), "stored gates count {key:?}");

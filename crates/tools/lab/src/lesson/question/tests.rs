@@ -163,7 +163,8 @@ fn answered(line: &str, step: usize) -> String {
     let position = Position::new(scenario, 1);
     let stop = position.lesson.stops[step].as_ref().expect("it is reached");
     let run = &position.lesson.run;
-    let (records, at_ns) = (stop.since.end, stop.state.at_ns);
+    let records = stop.since.end;
+    let at_ns = stop.state.at_ns;
     let moment = QuestionContext { scenario: &position.scenario, seed: 1, run, records, at_ns };
     let Some(ReaderQuestion::Why(topic)) = ReaderQuestion::of(line, &run.names) else { panic!("{line}") };
     let paragraphs = answer(topic, moment, 70, &Plain);

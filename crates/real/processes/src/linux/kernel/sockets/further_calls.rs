@@ -15,7 +15,8 @@ use crate::linux::kernel::{Kernel, address};
 impl Kernel {
     /// `socket`; `None` for the kinds that servers have too.
     pub(in crate::linux::kernel) fn create_other_socket(&mut self, call: &Call<'_>) -> Option<Outcome> {
-        let (family, flags) = (call.int(0), call.int(1));
+        let family = call.int(0);
+        let flags = call.int(1);
         Some(match (flags & 0xf, call.int(2)) {
             _ if family != libc::AF_INET && family != address::family_of(self.network.own_ip) => {
                 fail(libc::EAFNOSUPPORT)
@@ -51,7 +52,8 @@ impl Kernel {
     }
 
     pub(in crate::linux::kernel) fn send(&mut self, call: &Call<'_>) -> Outcome {
-        let (descriptor, flags) = (call.int(0), call.int(3));
+        let descriptor = call.int(0);
+        let flags = call.int(3);
         if matches!(self.socket_of(call)?.role, Role::Datagram) {
             return refuse("sends a UDP packet");
         }
@@ -65,8 +67,10 @@ impl Kernel {
 
     /// `recvfrom`. The library also uses it for `readv`, so the file need not be a socket.
     pub(in crate::linux::kernel) fn receive(&mut self, call: &Call<'_>) -> Outcome {
-        let ([_, address, length, _, _, sender_length], flags) = (call.arguments, call.int(3));
-        let (handle, length) = (self.handle(call.int(0))?, LARGEST_TRANSFER.min(length as usize));
+        let [_, address, length, _, _, sender_length] = call.arguments;
+        let flags = call.int(3);
+        let handle = self.handle(call.int(0))?;
+        let length = LARGEST_TRANSFER.min(length as usize);
         if flags & !(MSG_DONTWAIT | MSG_PEEK | MSG_WAITALL | libc::MSG_NOSIGNAL | libc::MSG_CMSG_CLOEXEC) != 0
         {
             return Err(Stop::unsimulated(format!("recvfrom (with the flags {flags:#x})")));
@@ -79,7 +83,8 @@ impl Kernel {
                     kernel.block_if_necessary(handle, fail(libc::EAGAIN), libc::SO_RCVTIMEO)
             {
                 let connection = kernel.socket_mut(handle)?.connection_mut()?;
-                let (id, new) = (connection.id, connection.unread.len() - connection.claimed);
+                let id = connection.id;
+                let new = connection.unread.len() - connection.claimed;
                 connection.claimed += new;
                 kernel.outputs.extend((new > 0).then_some(Output::Read(id, new as u64)));
                 return blocked;

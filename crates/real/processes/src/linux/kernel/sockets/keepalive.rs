@@ -88,7 +88,8 @@ impl Kernel {
         {
             connection.silence.get_or_insert(Silence { since_ns: now, probed_ns: now, probes: 0 });
         }
-        let (due_ns, keep_alive) = (socket.next_probe(), &mut self.network.keep_alive);
+        let due_ns = socket.next_probe();
+        let keep_alive = &mut self.network.keep_alive;
         let Role::Connection(connection) = &mut socket.role else { return };
         keep_alive.cancel(id, std::mem::replace(&mut connection.probe_ns, due_ns));
         keep_alive.due.extend(due_ns.map(|ns| (ns, id)));

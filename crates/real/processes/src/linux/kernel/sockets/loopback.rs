@@ -32,7 +32,8 @@ impl Loopback {
 
     /// Returns the two ends.
     fn connect(&mut self, number: u32) -> [SocketId; 2] {
-        let (opener, acceptor) = (SocketId::Opened(number), SocketId::Accepted(number));
+        let opener = SocketId::Opened(number);
+        let acceptor = SocketId::Accepted(number);
         self.peers.extend([(opener, acceptor), (acceptor, opener)]);
         [opener, acceptor]
     }

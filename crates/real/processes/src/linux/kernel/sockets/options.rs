@@ -100,7 +100,8 @@ fn ignored_option(call: &Call<'_>) -> Option<String> {
 impl Kernel {
     /// The library predicts that this succeeds, unless `is_plain_option` there says otherwise.
     pub(in crate::linux::kernel) fn setsockopt(&mut self, call: &Call<'_>) -> Outcome {
-        let (handle, before) = (self.handle(call.int(0))?, self.socket_of(call)?.options);
+        let handle = self.handle(call.int(0))?;
+        let before = self.socket_of(call)?.options;
         self.set_option(call)?;
         ignored_option(call).into_iter().for_each(|name| self.note(Note::IgnoredOption(name)));
         self.report_options(handle, before);
@@ -124,7 +125,8 @@ impl Kernel {
     }
 
     fn set_option(&mut self, call: &Call<'_>) -> Outcome {
-        let (Socket { options, role, .. }, value) = (self.socket_of(call)?, call.inputs[0]);
+        let Socket { options, role, .. } = self.socket_of(call)?;
+        let value = call.inputs[0];
         if value.len() < size_of::<i32>() {
             return fail(libc::EINVAL);
         }
@@ -194,7 +196,8 @@ impl Kernel {
 
     fn take_socket_error(&mut self, call: &Call<'_>) -> Outcome<i32> {
         let Ok(connection) = self.socket_of(call)?.connection_mut() else { return Ok(0) };
-        let (id, error) = (connection.id, connection.error.take());
+        let id = connection.id;
+        let error = connection.error.take();
         self.report(if error.is_none() { LoopStep::Connected(id) } else { LoopStep::Lost(id) });
         Ok(error.unwrap_or(0))
     }

@@ -31,7 +31,8 @@ impl Listener {
 impl Socket {
     /// Whether this socket keeps another one from an address.
     fn occupies(&self, address: SocketAddr, other: &Socket) -> bool {
-        let (own, wanted) = (self.local.ip(), address.ip());
+        let own = self.local.ip();
+        let wanted = address.ip();
         let may_share = self.options.reuses_address()
             && other.options.reuses_address()
             && !matches!(self.role, Role::Listener(_));
@@ -43,7 +44,8 @@ impl Socket {
 
 impl Kernel {
     pub(in crate::linux::kernel) fn bind(&mut self, call: &Call<'_>) -> Outcome {
-        let (own_ip, handle) = (self.network.own_ip, self.handle(call.int(0))?);
+        let own_ip = self.network.own_ip;
+        let handle = self.handle(call.int(0))?;
         let socket = self.socket_mut(handle)?;
         if socket.family == libc::AF_UNIX {
             return Ok(0);
@@ -78,7 +80,8 @@ impl Kernel {
     }
 
     pub(in crate::linux::kernel) fn listen(&mut self, call: &Call<'_>) -> Outcome {
-        let (own_ip, handle) = (self.network.own_ip, self.handle(call.int(0))?);
+        let own_ip = self.network.own_ip;
+        let handle = self.handle(call.int(0))?;
         let backlog = (call.int(1) as u32).min(self.network.tuning.longest_backlog);
         let Socket { family, local, ref mut role, .. } = *self.socket_mut(handle)?;
         match role {

@@ -78,7 +78,9 @@ impl Inbox {
 
     /// Copies or takes up to `room` bytes. A read ends after a datagram, and after a packet with descriptors.
     fn read(&mut self, kind: Kind, room: usize, peeks: bool) -> (Vec<u8>, Vec<Handle>) {
-        let (mut bytes, mut files, mut finished) = (Vec::new(), Vec::new(), 0);
+        let mut bytes = Vec::new();
+        let mut files = Vec::new();
+        let mut finished = 0;
         for packet in &mut self.packets {
             let length =
                 packet.bytes.len().min(if kind == Kind::Stream { room - bytes.len() } else { usize::MAX });
@@ -202,7 +204,8 @@ impl Kernel {
     }
 
     pub(super) fn receive_unix(&mut self, handle: Handle, wanted: &Incoming) -> Outcome {
-        let (room, peeks) = (wanted.room(), wanted.flags & MSG_PEEK != 0);
+        let room = wanted.room();
+        let peeks = wanted.flags & MSG_PEEK != 0;
         self.wait_for_packets(handle, wanted)?;
         let socket = self.unix_mut(handle);
         let sender = socket.inbox.packets.front().map(|it| &it.sender).filter(|name| **name != Name::Unnamed);
@@ -271,8 +274,10 @@ impl Kernel {
 
     /// Returns the number of bytes that fit.
     fn queue_packet(&mut self, handle: Handle, message: &Outgoing<'_>) -> Outcome<usize> {
-        let (files, target) = (self.passed_files(message.control)?, self.receiver(handle, message.address)?);
-        let (socket, length) = (self.unix(handle), message.bytes.len());
+        let files = self.passed_files(message.control)?;
+        let target = self.receiver(handle, message.address)?;
+        let socket = self.unix(handle);
+        let length = message.bytes.len();
         let length = match (socket.kind, self.unix(target).inbox.room_for(socket)) {
             _ if message.flags & MSG_OOB != 0 => return fail(EOPNOTSUPP),
             _ if !socket.can_send || !self.unix(target).can_receive => return fail(EPIPE),
@@ -331,7 +336,8 @@ impl Kernel {
 
     /// Gives descriptors to the files that fit, and closes the others. Returns MSG_CTRUNC in that case.
     fn receive_files(&mut self, files: &[Handle], wanted: &Incoming) -> i32 {
-        let (mut control, mut result) = (vec![0; CONTROL_HEADER], 0);
+        let mut control = vec![0; CONTROL_HEADER];
+        let mut result = 0;
         let flags = if wanted.flags & MSG_CMSG_CLOEXEC == 0 { 0 } else { O_CLOEXEC };
         for &file in files {
             match self.free_descriptor(0) {

@@ -107,7 +107,8 @@ impl Kernel {
     }
 
     pub(super) fn listen_unix(&mut self, handle: Handle, backlog: u32) -> Outcome {
-        let (process, backlog) = (self.process().id, backlog.min(self.network.tuning.longest_backlog));
+        let process = self.process().id;
+        let backlog = backlog.min(self.network.tuning.longest_backlog);
         let socket = self.unix_mut(handle);
         if socket.kind == Kind::Datagram {
             return fail(EOPNOTSUPP);
@@ -127,7 +128,8 @@ impl Kernel {
             self.set_peer(handle, target, 0);
             return Ok(0);
         }
-        let (socket, server) = (self.unix(handle), self.unix(target));
+        let socket = self.unix(handle);
+        let server = self.unix(target);
         let process = match server.listener.as_ref().filter(|_| server.can_receive) {
             None => return fail(ECONNREFUSED),
             Some(it) if it.queue.len() > it.backlog as usize => {
@@ -148,7 +150,8 @@ impl Kernel {
 
     /// Returns the new descriptor, and the name of its peer.
     pub(super) fn accept_unix(&mut self, handle: Handle, flags: i32) -> Outcome<(i64, Name)> {
-        let (descriptor, socket) = (self.free_descriptor(0)?, self.unix_mut(handle));
+        let descriptor = self.free_descriptor(0)?;
+        let socket = self.unix_mut(handle);
         let listener = socket.listener.as_mut().filter(|_| flags & !(SOCK_NONBLOCK | SOCK_CLOEXEC) == 0);
         let accepted = match listener.map(|listener| listener.queue.pop_front()) {
             Some(Some(accepted)) => accepted,

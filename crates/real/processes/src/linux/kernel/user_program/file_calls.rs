@@ -87,7 +87,8 @@ impl Kernel {
 
     /// Sends as much as fits, and waits only if nothing does.
     fn send_file(&mut self, transfer: &Transfer) -> Outcome {
-        let (to, from) = (self.handle(transfer.to)?, self.handle(transfer.from)?);
+        let to = self.handle(transfer.to)?;
+        let from = self.handle(transfer.from)?;
         if !self.open_files[from].is_readable() || !self.open_files[to].is_writable() {
             return fail(EBADF);
         }
@@ -98,7 +99,8 @@ impl Kernel {
         let (file, Some(start)) = (source.id, transfer.position.or(source.offset)) else { return Ok(0) };
         // A file that is sent to its own end must not grow for ever.
         let rest = self.ask_status(FileRequest::FileStatus { file })?.1.saturating_sub(start);
-        let (mut sent, length) = (0, transfer.length.min(rest));
+        let mut sent = 0;
+        let length = transfer.length.min(rest);
         while sent < length {
             let request = FileRequest::Read { file, offset: start + sent, length: PART.min(length - sent) };
             let FileAnswer::Bytes(bytes) = self.ask_disk(request)? else { return fail(EIO) };

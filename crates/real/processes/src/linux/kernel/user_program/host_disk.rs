@@ -66,7 +66,8 @@ impl Kernel {
                 "cannot copy the program's files; raise `ulimit -v`, or free some memory".to_owned(),
             )
         })?;
-        let (host_name, project) = (self.machine.host_name().to_owned(), program.project.clone());
+        let host_name = self.machine.host_name().to_owned();
+        let project = program.project.clone();
         Ok(Arc::new(LeftDisk { host_name, project, disk, inodes: self.inodes.clone() }))
     }
 

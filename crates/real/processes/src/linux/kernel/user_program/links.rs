@@ -8,7 +8,8 @@ use crate::linux::processor::abi::*;
 
 impl Kernel {
     pub(super) fn link_call(&mut self, call: &Call<'_>) -> Option<Outcome> {
-        let ([_, second, third, fourth, ..], [path, _]) = (call.arguments, call.inputs);
+        let [_, second, third, fourth, ..] = call.arguments;
+        let [path, _] = call.inputs;
         let directory = call.int(0);
         Some(match call.number {
             SYS_readlink => self.read_link(AT_FDCWD, path, second, third),
@@ -66,13 +67,14 @@ impl Kernel {
     }
 
     fn create_symbolic_link(&mut self, directory: i32, [target, path]: [&[u8]; 2]) -> Outcome {
-        let (target, path) =
-            (String::from_utf8_lossy(target).into_owned(), self.path_of_name(directory, path)?);
+        let target = String::from_utf8_lossy(target).into_owned();
+        let path = self.path_of_name(directory, path)?;
         self.disk().create(&path, File::Link(target)).map(|_| 0).map_err(Stop::from)
     }
 
     fn create_hard_link(&mut self, directories: [i32; 2], [from, to]: [&[u8]; 2]) -> Outcome {
-        let (from, to) = (self.path_of_name(directories[0], from)?, self.path_of_name(directories[1], to)?);
+        let from = self.path_of_name(directories[0], from)?;
+        let to = self.path_of_name(directories[1], to)?;
         self.disk().link(&from, &to)?;
         let inode = self.inode_at(&from, None);
         self.inodes.link(inode, to);
@@ -95,8 +97,8 @@ impl Kernel {
     fn set_times(&mut self, directory: i32, [path, times]: [&[u8]; 2], flags: i32) -> Outcome {
         let inode = if path.is_empty() {
             self.disk_file(self.handle(directory)?)?.inode
-        } else if let Some((link, _)) =
-            self.find_link(directory, path).filter(|_| flags & AT_SYMLINK_NOFOLLOW != 0)
+        } else if let Some((link, _)) = self.find_link(directory, path)
+            && flags & AT_SYMLINK_NOFOLLOW != 0
         {
             self.inode_at(&link, Some(0o777))
         } else {

@@ -27,7 +27,9 @@ impl Kernel {
 
     pub(in crate::linux) fn obey_watcher(&mut self) {
         let status = self.user_program.as_ref().and_then(|program| program.printed.due_status);
-        if let Some(status) = status.filter(|_| self.processes.is_server_alive()) {
+        if let Some(status) = status
+            && self.processes.is_server_alive()
+        {
             self.end_process(0, Exit::Status(status));
         }
     }

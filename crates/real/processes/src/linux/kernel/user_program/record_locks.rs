@@ -63,7 +63,8 @@ pub(super) struct LockRequest {
 impl LockRequest {
     /// `None` for other commands.
     pub(super) fn of(call: &Call<'_>) -> Option<Self> {
-        let (command, input) = (call.int(1), call.inputs[0]);
+        let command = call.int(1);
+        let input = call.inputs[0];
         let [kind, whence] = [0, 2].map(|offset| i32::from(i16::from_ne_bytes(field(input, offset))));
         Some(Self {
             descriptor: call.int(0),
@@ -122,7 +123,8 @@ impl RecordLocks {
 
 impl Kernel {
     pub(super) fn lock_records(&mut self, request: &LockRequest) -> Outcome {
-        let (wanted, thread) = (self.wanted_lock(request)?, self.threads.current().id);
+        let wanted = self.wanted_lock(request)?;
+        let thread = self.threads.current().id;
         let locks = self.current_locks();
         match (request.operation, wanted.and_then(|it| Some((it, locks.obstacle(&it)?)))) {
             (Operation::Test, None) => self.stores.put(request.address, &(Kind::Unlock as i16).to_ne_bytes()),

@@ -16,7 +16,8 @@ pub(in crate::linux) const TEMPORARY_DIRECTORY: &str = "/rcsim-tmp";
 
 pub(super) fn add_to(disk: &mut Overlay, surroundings: &Surroundings, launch: &Launch, process_id: i32) {
     let Launch { host_name, ip, .. } = launch;
-    let (executable, memory_kib) = (&surroundings.executable, MEMORY >> 10);
+    let executable = &surroundings.executable;
+    let memory_kib = MEMORY >> 10;
     let home = surroundings.variables.get("HOME").map_or("/".into(), |home| home.to_string_lossy());
     let directories = ["/dev", "/dev/shm", "/proc", "/proc/self", "/sys"];
     let links: [(&str, &str); _] = [
@@ -58,7 +59,8 @@ pub(super) fn add_to(disk: &mut Overlay, surroundings: &Surroundings, launch: &L
 impl Kernel {
     /// Runtimes with a resolver of their own, such as Bun, find the other hosts in this file.
     pub(in crate::linux::kernel) fn list_hosts(&mut self, names: &BTreeMap<String, IpAddr>) {
-        let (own_name, own_ip) = (self.machine.host_name(), self.network.own_ip());
+        let own_name = self.machine.host_name();
+        let own_ip = self.network.own_ip();
         let mut text = format!("127.0.0.1 localhost\n{own_ip} {own_name}\n");
         text.extend(
             names.iter().filter(|(name, _)| *name != own_name).map(|(name, ip)| format!("{ip} {name}\n")),

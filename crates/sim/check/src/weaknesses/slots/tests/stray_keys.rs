@@ -7,7 +7,9 @@ use super::*;
 #[test]
 fn dv_60_the_keys_of_a_failed_import_stay_only_while_writes_are_paused() {
     let fails = |it: &mut Story, is_paused| {
-        let (slots, first, why) = (moved_slots([it.slot]), it.slot, SlotMigrationFailure::Cancelled);
+        let slots = moved_slots([it.slot]);
+        let first = it.slot;
+        let why = SlotMigrationFailure::Cancelled;
         it.has_key(1).view(1).are_writes_paused = is_paused;
         it.at(1, Event::SlotMigrationFailed { mark: Importing, other: node(0), slots, count: 1, first, why });
     };
@@ -35,9 +37,11 @@ fn so_11_keys_stay_in_a_slot_that_an_operator_has_deleted() {
 fn dv_8_a_replica_that_an_old_message_has_promoted_keeps_the_keys_of_its_master() {
     // Node 1 loses the slot to node 0, and follows `master`. Then node 2 announces that it replicates `named`.
     fn promotes(it: &mut Story, master: u32, named: u32) -> &mut Story {
-        let (master, cause) = (node(master), ReconfigureCause::SlotsTaken);
+        let master = node(master);
+        let cause = ReconfigureCause::SlotsTaken;
         it.moves(1, (1, 2), (0, 9), Claim).at(1, Event::Reconfigured { master, was_master: true, cause });
-        let (cause, old_master) = (PromotionCause::Update, Some(node(2)));
+        let cause = PromotionCause::Update;
+        let old_master = Some(node(2));
         let promotion = Event::Promoted { cause, old_master, epoch: Epoch(2), slots: 0 };
         it.bench.advance(MS);
         it.bench.turn(Some(Place(1)), vec![promotion, role_seen(2, Some(named))]);
@@ -204,7 +208,8 @@ fn dv_10_a_replica_that_returns_to_its_replaced_master_is_elected_with_the_keys(
         it.moves(1, (0, 1), (1, 2), Promotion).at(1, promoted(PromotionCause::Election, replaced, 2));
         it.moves(3, (0, 1), (1, 2), Claim).at(3, event).at(0, Event::Crashed);
         it.all_believe(1).has_key(3).bench.world.take_over(3, 0, Epoch(9));
-        let (cause, old_master) = (PromotionCause::Election, Some(node(0)));
+        let cause = PromotionCause::Election;
+        let old_master = Some(node(0));
         it.at(3, Event::Promoted { cause, old_master, epoch: Epoch(9), slots: 0 })
     }
     let returns = || repointed(0, ReconfigureCause::SubReplica);
@@ -224,7 +229,8 @@ fn so_10_a_replica_of_a_replica_takes_over_the_keys_without_their_slots() {
     fn takes_over(it: &mut Story, leader: u32, event: Event) -> &mut Story {
         it.at(3, role_seen(0, Some(leader))).moves(3, (0, 1), (1, 2), OwnerDemoted).at(3, event);
         it.at(0, Event::Crashed).all_believe(1).has_key(3).bench.world.take_over(3, 0, Epoch(9));
-        let (cause, old_master) = (PromotionCause::Takeover, Some(node(0)));
+        let cause = PromotionCause::Takeover;
+        let old_master = Some(node(0));
         it.at(3, Event::Promoted { cause, old_master, epoch: Epoch(9), slots: 0 })
     }
     explains_in(Version::Redis8, "X-5", &["S12"], &|it| _ = takes_over(it, 1, Event::StateOk));

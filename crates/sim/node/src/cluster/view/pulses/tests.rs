@@ -56,7 +56,8 @@ fn a_pulse_is_as_small_as_large_clusters_need_it() {
 
 #[test]
 fn gs_9_a_younger_time_is_adopted_if_it_is_not_of_the_future_and_no_ping_is_pending() {
-    let (mut pulses, latest) = (pulses(NOW + 300), NOW + 1_500);
+    let mut pulses = pulses(NOW + 300);
+    let latest = NOW + 1_500;
     for (time, is_plain) in
         [(NOW - 100 * HOUR, true), (NOW + 999, true), (NOW + 2_000, false), (2 * NOW, false)]
     {
@@ -76,7 +77,8 @@ fn gs_9_a_younger_time_is_adopted_if_it_is_not_of_the_future_and_no_ping_is_pend
 
 #[test]
 fn cr_6_the_silent_and_the_marked_are_due_beginning_behind_myself() {
-    let (mut pulses, last) = (pulses(NOW + 1_000), NodeIx(NODES - 1));
+    let mut pulses = pulses(NOW + 1_000);
+    let last = NodeIx(NODES - 1);
     pulses.set_time(OTHER, NOW + 7);
     assert_eq!(due(&mut pulses, ME, NOW + 7), []);
     assert_eq!(due(&mut pulses, ME, NOW + 8), [OTHER]);

@@ -102,7 +102,8 @@ impl Server {
         let mut filter = ClientFilter { conditions: LiteMap::new(), skips_caller };
         let mut index = 2;
         while index < command.len() {
-            let (option, value) = (text(command, index).to_ascii_uppercase(), index + 1);
+            let option = text(command, index).to_ascii_uppercase();
+            let value = index + 1;
             index += 2;
             if option == "SKIPME" && (command.is(value, "yes") || command.is(value, "no")) {
                 filter.skips_caller = command.is(value, "yes");
@@ -127,7 +128,8 @@ impl Server {
 
     /// Parses the value at `index` of a filter option, which is given in upper case.
     fn parse_condition(&self, option: &str, command: &Command, index: usize) -> Result<Condition, Reply> {
-        let (value, quoted) = (text(command, index), argument_for_error(command, index));
+        let value = text(command, index);
+        let quoted = argument_for_error(command, index);
         let number = |name: &str| {
             integer(command, index)
                 .ok_or_else(|| Reply::err(format_args!("{name} is not an integer or out of range")))

@@ -145,7 +145,8 @@ impl Server {
         command: &Command,
         data: &Data,
     ) -> Option<Reply> {
-        let (on, off) = (command.is(2, "on"), command.is(2, "off"));
+        let on = command.is(2, "on");
+        let off = command.is(2, "off");
         if !off && !data.has_import_mode_setting() {
             return Some(Reply::err("Server is not in import mode"));
         }

@@ -73,7 +73,8 @@ impl Server {
                 "CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or OPTOUT mode enabled",
             ));
         };
-        let (says_yes, says_no) = (command.is(2, "yes"), command.is(2, "no"));
+        let says_yes = command.is(2, "yes");
+        let says_no = command.is(2, "no");
         Some(match () {
             () if says_yes && !tracking.mode.opts_in => {
                 Reply::err("CLIENT CACHING YES is only valid when tracking is enabled in OPTIN mode.")
@@ -96,7 +97,8 @@ impl Server {
 
     pub(crate) fn client_trackinginfo(&self, connection: ConnectionId) -> Option<Reply> {
         let session = self.clients.session(connection)?;
-        let (mut flags, mut prefixes) = (vec!["off"], Vec::new());
+        let mut flags = vec!["off"];
+        let mut prefixes = Vec::new();
         if let Some(tracking) = &session.tracking {
             let TrackingMode { broadcasts, opts_in, opts_out, spares_own } = tracking.mode;
             let chosen = tracking.is_next_chosen;
@@ -121,7 +123,8 @@ impl Server {
     }
 
     fn parse_tracking_options(&self, command: &Command) -> Result<TrackingOptions, Reply> {
-        let (mut options, mut index) = (TrackingOptions::default(), 3);
+        let mut options = TrackingOptions::default();
+        let mut index = 3;
         while index < command.len() {
             let has_value = index + 1 < command.len();
             match () {
@@ -179,7 +182,8 @@ fn check_tracking_options(options: &TrackingOptions, known: Option<&ClientTracki
 fn check_prefixes(new: &[Bytes], known: Option<&BTreeSet<Bytes>>) -> Result<(), Reply> {
     let overlap = |one: &[u8], other: &[u8]| one.starts_with(other) || other.starts_with(one);
     let error = |one: &[u8], which: &str, other: &[u8]| {
-        let (one, other) = (shown(one, usize::MAX), shown(other, usize::MAX));
+        let one = shown(one, usize::MAX);
+        let other = shown(other, usize::MAX);
         Reply::err(format_args!(
             "Prefix '{one}' overlaps with {which} prefix '{other}'. Prefixes for a single client must not overlap."
         ))

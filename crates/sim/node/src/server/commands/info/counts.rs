@@ -12,7 +12,8 @@ use crate::server::clients::SubscriptionKind;
 
 impl Server {
     pub(super) fn format_stats_section(&self, data: &Data) -> String {
-        let (stats, data) = (&self.stats, data.counts());
+        let stats = &self.stats;
+        let data = data.counts();
         let [keys, items, prefixes] = self.tracking.sizes();
         let listened = |topic| self.clients.subscriptions.all(topic).len();
         format_fields(&[

@@ -20,11 +20,13 @@ pub(super) fn read(
     }
     let text = text.split(|byte| *byte == 0).next().unwrap_or_default();
     let mut document = Document { root: Value::Nil, open: Vec::new(), key: None };
-    let (mut next, mut at) = (Next::Value, 0);
+    let mut next = Next::Value;
+    let mut at = 0;
     loop {
         at += text[at..].iter().take_while(|byte| b" \t\r\n".contains(byte)).count();
         let refuse = |(found, offset): Flaw| {
-            let (wanted, position) = (next.name(), at + offset + 1);
+            let wanted = next.name();
+            let position = at + offset + 1;
             given.error(format_args!("Expected {wanted} but found {found} at character {position}"))
         };
         let (piece, length) = first_piece(&text[at..], is_lenient).map_err(refuse)?;
@@ -45,7 +47,8 @@ pub(super) fn read(
                 document.add(Value::String(given.lua.create_string(text)?))?
             }
             (Next::Value | Next::FirstElement, Piece::Mark(mark @ (b'[' | b'{'))) => {
-                let (depth, position) = (document.open.len() + 1, at + 1);
+                let depth = document.open.len() + 1;
+                let position = at + 1;
                 if depth > deepest {
                     let text =
                         format!("Found too many nested data structures ({depth}) at character {position}");
@@ -159,7 +162,8 @@ fn first_piece(text: &[u8], is_lenient: bool) -> Result<(Piece, usize), Flaw> {
 }
 
 fn quoted_text(text: &[u8]) -> Result<(Piece, usize), Flaw> {
-    let (mut content, mut at) = (Vec::new(), 1);
+    let mut content = Vec::new();
+    let mut at = 1;
     loop {
         at += match &text[at..] {
             [] => return Err(("unexpected end of string", at)),

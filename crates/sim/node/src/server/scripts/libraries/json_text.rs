@@ -300,7 +300,8 @@ impl Encoder<'_> {
 
     /// The length of a table that is encoded as a JSON array; `None` for an object or an empty table.
     fn list_length(&self, table: &Table) -> Result<Option<usize>> {
-        let (mut length, mut elements) = (0, 0);
+        let mut length = 0;
+        let mut elements = 0;
         for pair in table.pairs::<Value, Value>() {
             let Some(place) = array_index(&pair?.0) else { return Ok(None) };
             length = length.max(place);

@@ -144,7 +144,8 @@ impl<'a> Search<'a> {
 
     /// Matches the next element of the pattern, and returns whether it fits.
     fn advance(&mut self, at: &mut Progress) -> Option<bool> {
-        let (text, pattern) = (self.text, self.pattern);
+        let text = self.text;
+        let pattern = self.pattern;
         let rest = &text[at.text..];
         let (length, taken) = match pattern[at.pattern..] {
             [b'(', b')', ..] => (2, Some(self.begin_capture(at, false)?)),
@@ -221,7 +222,8 @@ impl<'a> Search<'a> {
 
     /// How many bytes in a row an item accepts from a place on, up to `most`.
     fn run_length(&mut self, item: Range<usize>, from: usize, most: usize) -> Option<usize> {
-        let (item, mut length) = (&self.pattern[item], 0);
+        let item = &self.pattern[item];
+        let mut length = 0;
         let steps = item.len() as u64 / 4;
         self.count(steps)?;
         while length < most && from + length < self.text.len() && accepts(item, self.text[from + length]) {

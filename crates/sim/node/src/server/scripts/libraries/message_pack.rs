@@ -147,7 +147,8 @@ fn unpack(given: &LuaArguments<'_>, limit: Option<i64>, offset: i64) -> Result<M
     }
     let mut reader = MessagePackReader { given, rest: &bytes[offset as usize..] };
     // The values wait in a table, because mlua runs out of handles for strings before a real server's stack is full.
-    let (decoded, mut count) = (given.lua.create_table()?, 0);
+    let decoded = given.lua.create_table()?;
+    let mut count = 0;
     let arguments = if limit.is_some() { 1 } else { given.len() };
     while !reader.rest.is_empty() && limit.is_none_or(|limit| (count as i64) < limit) {
         decoded.raw_set(count + 1, reader.value(arguments + count)?)?;

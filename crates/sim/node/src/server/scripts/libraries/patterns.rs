@@ -102,13 +102,15 @@ fn start_iteration(
     quantifiers: usize,
 ) -> Result<MultiValue> {
     let steps = {
-        let (text, pattern) = (text.as_bytes(), pattern.as_bytes());
+        let text = text.as_bytes();
+        let pattern = pattern.as_bytes();
         let mut search = Search::new(&text, &pattern, SHORT_ITERATION);
         search.find_all(i64::MAX, 0, false);
         search.steps()
     };
     admit(lua, ("string", "gmatch"), steps.or(Some(SHORT_ITERATION)))?;
-    let (text, pattern) = (Value::String(text), Value::String(pattern));
+    let text = Value::String(text);
+    let pattern = Value::String(pattern);
     let mut results = original.call(lua, MultiValue::from_iter([text.clone(), pattern.clone()]))?;
     if steps.is_some() && quantifiers <= SHALLOW_QUANTIFIERS {
         return Ok(results);
@@ -116,11 +118,14 @@ fn start_iteration(
     // They are kept in the registry, because Rust can hold only a few thousand Lua values at once.
     let kept =
         [text, pattern, results.pop_front().unwrap_or(Value::Nil), Value::Function(original.pcall.clone())];
-    let (kept, position) = (lua.create_registry_value(lua.create_sequence_from(kept)?)?, AtomicUsize::new(0));
+    let kept = lua.create_registry_value(lua.create_sequence_from(kept)?)?;
+    let position = AtomicUsize::new(0);
     let iterator = lua.create_function(move |lua, ()| {
         let kept: Table = lua.registry_value(&kept)?;
-        let (text, pattern): (LuaString, LuaString) = (kept.raw_get(1)?, kept.raw_get(2)?);
-        let (text, pattern) = (text.as_bytes(), pattern.as_bytes());
+        let text: LuaString = kept.raw_get(1)?;
+        let pattern: LuaString = kept.raw_get(2)?;
+        let text = text.as_bytes();
+        let pattern = pattern.as_bytes();
         let mut search = Search::new(&text, &pattern, allowed_steps(&text));
         let found = search.find(position.load(Ordering::Relaxed), false);
         admit(lua, ("string", "gmatch"), search.steps())?;
@@ -135,7 +140,8 @@ fn start_iteration(
 
 /// An upper bound of the number of `?`, `*`, `+` and `-` that follow an item of a pattern.
 fn count_quantifiers(pattern: &[u8]) -> usize {
-    let (mut count, mut bytes) = (0, pattern.iter());
+    let mut count = 0;
+    let mut bytes = pattern.iter();
     while let Some(byte) = bytes.next() {
         match byte {
             // An escaped byte is no quantifier. A quantifier never follows a lone `%`, not even that of `%b(%`.

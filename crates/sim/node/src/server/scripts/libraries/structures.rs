@@ -125,7 +125,8 @@ pub(super) fn library(lua: &Lua) -> Result<Table> {
     add(lua, &structures, "size", |given| {
         let format = given.text(1)?;
         let format = format.as_bytes();
-        let (mut layout, mut length) = (Layout::new(given, &format), 0_usize);
+        let mut layout = Layout::new(given, &format);
+        let mut length = 0_usize;
         while let Some((field, zeros)) = layout.next(length)? {
             let size = match field {
                 FormatField::Whole { size, .. } => size,
@@ -146,7 +147,9 @@ pub(super) fn library(lua: &Lua) -> Result<Table> {
 fn pack(given: &LuaArguments<'_>) -> Result<mlua::LuaString> {
     let format = given.text(1)?;
     let format = format.as_bytes();
-    let (mut layout, mut bytes, mut at) = (Layout::new(given, &format), Vec::new(), 2);
+    let mut layout = Layout::new(given, &format);
+    let mut bytes = Vec::new();
+    let mut at = 2;
     while let Some((field, zeros)) = layout.next(bytes.len())? {
         check_output("a struct", bytes.len(), memory_of(given.lua))?;
         bytes.resize(bytes.len() + zeros, 0);
@@ -189,14 +192,17 @@ fn pack(given: &LuaArguments<'_>) -> Result<mlua::LuaString> {
 }
 
 fn unpack(given: &LuaArguments<'_>) -> Result<MultiValue> {
-    let (format, data) = (given.text(1)?, given.text(2)?);
-    let (format, data) = (format.as_bytes(), data.as_bytes());
+    let format = given.text(1)?;
+    let data = given.text(2)?;
+    let format = format.as_bytes();
+    let data = data.as_bytes();
     let start = if given.has(3) { truncate(given.number(3)?) } else { 1 };
     if start == 0 {
         return Err(given.bad(3, "offset must be 1 or greater"));
     }
     // A negative offset wraps around to one after the end.
-    let (mut layout, mut at) = (Layout::new(given, &format), start.wrapping_sub(1) as usize);
+    let mut layout = Layout::new(given, &format);
+    let mut at = start.wrapping_sub(1) as usize;
     if at > data.len() && !layout.format.is_empty() {
         return Err(given.bad(2, "data string too short"));
     }

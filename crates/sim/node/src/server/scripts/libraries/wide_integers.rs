@@ -41,7 +41,9 @@ fn with_integers_as_text(lua: &Lua, mut given: MultiValue) -> Result<MultiValue>
     let Some(format) = given.front().and_then(Value::as_string).map(|it| it.as_bytes().to_vec()) else {
         return Ok(given);
     };
-    let (mut rest, mut rewritten, mut index) = (&format[..], Vec::new(), 0);
+    let mut rest = &format[..];
+    let mut rewritten = Vec::new();
+    let mut index = 0;
     while let Some(start) = rest.iter().position(|byte| *byte == b'%')
         && let Some((conversion, after)) = Conversion::parse(&rest[start + 1..])
     {
@@ -81,7 +83,8 @@ impl<'a> Conversion<'a> {
     /// What `printf` prints; `None` if the letter is not for an integer.
     fn integer_text(&self, number: f64) -> Option<String> {
         let has = |flag: u8| self.flags.contains(&flag);
-        let (signed, unsigned) = (truncate(number), truncate_unsigned(number));
+        let signed = truncate(number);
+        let unsigned = truncate_unsigned(number);
         let marked = |prefix| if has(b'#') && unsigned != 0 { prefix } else { "" };
         let (prefix, digits) = match self.letter {
             b'd' | b'i' if signed < 0 => ("-", signed.unsigned_abs().to_string()),
@@ -93,7 +96,8 @@ impl<'a> Conversion<'a> {
             b'X' => (marked("0X"), format!("{unsigned:X}")),
             _ => return None,
         };
-        let (digits, width) = (digits.trim_start_matches('0'), self.width);
+        let digits = digits.trim_start_matches('0');
+        let width = self.width;
         let filled = if has(b'0') && !has(b'-') { width.saturating_sub(prefix.len()) } else { 0 };
         let octal_mark = usize::from(self.letter == b'o' && has(b'#'));
         let least = self.precision.unwrap_or(filled.max(1)).max(digits.len() + octal_mark);
