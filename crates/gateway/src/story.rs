@@ -109,7 +109,7 @@ impl Story {
             remarks = vec![remark];
         }
         let earlier = explanation.happened().then(|| format!("an earlier {name} does not count"));
-        let earlier = earlier.filter(|_| matches!(goal, Goal::Event(_)));
+        let earlier = if matches!(goal, Goal::Event(_)) { earlier } else { None };
         earlier.into_iter().chain(remarks).collect()
     }
 }

@@ -138,7 +138,7 @@ pub(crate) fn merge(arguments: &MergeArguments, terminal: &Terminal) -> Result<E
     }
     let model = (is_current && description.binaries.is_empty()).then(Servers::default);
     // A merge starts no program, so its page cannot repeat the run of one.
-    let for_page = model.as_ref().filter(|_| !runs_programs);
+    let for_page = if runs_programs { None } else { model.as_ref() };
     let written = page.write((&description, &swept), (&builds.servers, for_page), Some(&folder));
     finish((&description, &swept), (&builds.servers, model.as_ref()), Some(folder), format, terminal)
         .and_then(|exit| written.map(|()| exit))

@@ -86,7 +86,7 @@ pub(crate) fn finish(
     };
     let resume = path.as_deref().map(|path| reproduction::of_resuming(definition, path, &builds.words()));
     let is_finished = gated.swept.stop == SweepStop::Complete && gated.conclusion.is_settled;
-    let again = resume.clone().filter(|_| !is_finished);
+    let again = if is_finished { None } else { resume.clone() };
     let again = again.unwrap_or_else(|| reproduction::of_sweep(definition, &builds.words()));
     let has_files = folder.is_some();
     let report = GateReport { definition, gated, of_change: &of_change, of_seed: &of_seed, has_files, again };

@@ -260,7 +260,7 @@ fn details(directive: &Directive) -> String {
 
 /// The properties in which the directive of one version departs from the general one.
 fn differences(general: &Directive, own: &Directive) -> Vec<String> {
-    let range = own.range.filter(|_| own.range != general.range);
+    let range = if own.range != general.range { own.range } else { None };
     let words = if own.choices.is_empty() { unit(own.unit).to_owned() } else { own.choices.join(", ") };
     let differences = [
         (own.default != general.default).then(|| format!("default {}", own.default)),

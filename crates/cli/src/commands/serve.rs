@@ -276,7 +276,7 @@ fn print_new(
 fn judge(simulation: Simulation, output: &mut Output) -> Verdict {
     let run = simulation.into_summary();
     let text = VerdictText::of(&run);
-    let reason = Some(&text.reason).filter(|_| run.verdict != Verdict::Passed);
+    let reason = if run.verdict != Verdict::Passed { Some(&text.reason) } else { None };
     let clauses = reason.into_iter().chain(&text.concerns);
     if output.is_json {
         let findings: Vec<Value> = run.findings.iter().map(|it| finding(it, &run.names)).collect();

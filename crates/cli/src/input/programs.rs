@@ -103,7 +103,7 @@ pub(crate) fn variant(
         // The user's `--set` can change the program's entry, and a new timeline does not remove it.
         let position =
             common.set.iter().rposition(|(path, _)| path == "timeline").map_or(0, |index| index + 1);
-        let replaced = entry_on_host(source).filter(|_| position == 0);
+        let replaced = if position == 0 { entry_on_host(source) } else { None };
         // A variable such as NODE_OPTIONS can run code too.
         let is_passed = |it: &Variable| it.value.is_none() && program.variables.contains(&it.name);
         has_foreign_variables =

@@ -106,7 +106,7 @@ pub(crate) fn built_in(name: &str) -> Option<library::Embedded> {
             .any(|it| it.eq_ignore_ascii_case(name))
     };
     let meant: Vec<&library::Embedded> = library::ALL.iter().filter(is_meant).collect();
-    library::find(name).or(meant.first().map(|found| **found).filter(|_| meant.len() == 1))
+    library::find(name).or(if meant.len() == 1 { meant.first().map(|found| **found) } else { None })
 }
 
 /// An embedded scenario that the command itself names, even if a file has the same name.

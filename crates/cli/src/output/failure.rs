@@ -52,7 +52,8 @@ pub(crate) fn guarded(terminal: &Terminal, command: impl FnOnce() -> Result<Exit
             Exit::Bug
         }
     };
-    let errors = terminal.errors_without_result().filter(|_| matches!(exit, Exit::Usage | Exit::Bug));
+    let errors =
+        if matches!(exit, Exit::Usage | Exit::Bug) { terminal.errors_without_result() } else { None };
     if let Some(file) = errors.as_deref().and_then(checks::junit_of_error) {
         // The exit code already says that the command has failed.
         let _ = terminal.exact(&file);

@@ -40,7 +40,7 @@ impl SweepPage {
         };
         let about = SweepInfo { command: &command, again, width: usize::MAX };
         // After Ctrl-C nobody wants to wait for more runs.
-        let opened = opened.filter(|_| swept.stop != SweepStop::Interrupted);
+        let opened = if swept.stop != SweepStop::Interrupted { opened } else { None };
         destination.write(&rcsim_explore::page(description, swept, &about, opened))
     }
 }

@@ -167,7 +167,7 @@ impl ParsedReport {
 
     fn read_stack(&mut self, text: &str) {
         if text.ends_with(']') {
-            self.stack.extend(own_function(text).filter(|_| self.section == Section::CrashedThread));
+            self.stack.extend(if self.section == Section::CrashedThread { own_function(text) } else { None });
         } else if !text.is_empty() {
             // Servers that list all threads mark the crashed one with a star.
             let is_crashed = text == "Backtrace:" || text.ends_with(" *");

@@ -263,8 +263,11 @@ impl Recovery {
             return;
         }
         // A real server takes a snapshot with an unknown signature for malformed commands.
-        let foreign = foreign_writer(place, is_log, scene)
-            .filter(|_| matches!(why, DamageCause::Snapshot | DamageCause::BadFormat));
+        let foreign = if matches!(why, DamageCause::Snapshot | DamageCause::BadFormat) {
+            foreign_writer(place, is_log, scene)
+        } else {
+            None
+        };
         let reason = match (foreign, why) {
             (Some((_, writer, reader)), _) => format!("{reader} cannot read the snapshot format of {writer}"),
             (_, DamageCause::BadManifest) => "its manifest is invalid".to_owned(),

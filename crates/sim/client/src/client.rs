@@ -451,7 +451,8 @@ impl Client {
         let policy = &self.setup.policy;
         let Some(attempt) = self.attempts.get_mut(number) else { return };
         attempt.note_failure(why, now_ns);
-        let pause_ns = policy.try_again_pause_ns.filter(|_| attempt.redirects > policy.redirects / 2);
+        let pause_ns =
+            if attempt.redirects > policy.redirects / 2 { policy.try_again_pause_ns } else { None };
         attempt.redirects += 1;
         self.attempts.resume_at(number, now_ns + pause_ns.unwrap_or(0));
     }
@@ -537,7 +538,7 @@ impl Client {
     /// Requests a wake-up for the next deadline, unless one is pending that comes no later.
     fn ask_for_wake(&mut self, turn: &mut ClientContext<'_, impl ClientEffects>) {
         while self.wakes_ns.pop_if(|at| *at <= turn.now_ns).is_some() {}
-        let start = self.pacing.due_ns().filter(|_| self.has_room());
+        let start = if self.has_room() { self.pacing.due_ns() } else { None };
         let refresh = match self.setup.policy.map {
             MapSource::Redirections => None,
             MapSource::Slots | MapSource::Shards => self.refresh.due_ns(),

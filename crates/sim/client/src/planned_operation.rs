@@ -225,7 +225,7 @@ fn read(kind: &OperationKind, reply: &Reply) -> Option<OperationOutcome> {
 fn number(bytes: &[u8]) -> Option<u64> {
     let digit =
         |number: u64, byte: &u8| number.checked_mul(10)?.checked_add(char::from(*byte).to_digit(10)?.into());
-    bytes.iter().try_fold(0, digit).filter(|_| !bytes.is_empty())
+    if bytes.is_empty() { None } else { bytes.iter().try_fold(0, digit) }
 }
 
 fn number_in(reply: &Reply) -> Option<u64> {

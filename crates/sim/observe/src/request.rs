@@ -304,7 +304,7 @@ impl LoggedRequest {
 
     /// The reply, if it has reached the sender.
     pub fn received(&self) -> Option<&Reply> {
-        self.reply.as_ref().filter(|_| self.end == RequestEnd::Answered)
+        if self.end == RequestEnd::Answered { self.reply.as_ref() } else { None }
     }
 
     /// The redirection or refusal that has reached the sender.

@@ -295,7 +295,7 @@ fn has_undecided_expectation(run: &Summary) -> bool {
 
 fn lost_writes(run: &Summary) -> Option<String> {
     let judgement = run.judgement();
-    let unknown = judgement.why_losses_are_unknown().filter(|_| !judgement.applications().is_empty());
+    let unknown = if judgement.applications().is_empty() { None } else { judgement.why_losses_are_unknown() };
     let lost = lost_writes_in_words(run.losses.len() as u64).map(|lost| lost + durability_note(run));
     lost.or_else(|| Some(format!("lost writes were not judged, because {}", unknown?)))
 }

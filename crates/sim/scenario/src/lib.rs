@@ -130,7 +130,7 @@ pub fn check_with_files(
         (!diagnostics.is_full()).then(|| read::scenario(&root, vocabulary, &mut diagnostics))?
     });
     diagnostics.sort();
-    let scenario = scenario.filter(|_| !diagnostics.has_errors());
+    let scenario = if diagnostics.has_errors() { None } else { scenario };
     debug_assert!(scenario.is_some() || diagnostics.has_errors(), "a scenario was refused without a word");
     (scenario, diagnostics)
 }

@@ -127,7 +127,7 @@ fn position(elements: &[TreeNode], is_timeline: bool, segment: &str) -> Option<u
     let with_action: Vec<usize> = (0..elements.len()).filter(has_action).collect();
     let named = names(elements, is_timeline).iter().position(|name| name.as_deref() == Some(segment));
     let numbered = segment.parse().ok().filter(|index| *index < elements.len());
-    named.or(numbered).or(with_action.first().copied().filter(|_| with_action.len() == 1))
+    named.or(numbered).or(if with_action.len() == 1 { with_action.first().copied() } else { None })
 }
 
 /// The name of each element, as reports have it.

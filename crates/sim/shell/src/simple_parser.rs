@@ -109,10 +109,11 @@ impl Parser<'_> {
     pub(crate) fn redirection(&mut self) -> Parsed<Option<Redirection>> {
         let start = self.at;
         let digits = self.rest().find(|letter: char| !letter.is_ascii_digit()).unwrap_or(0);
-        let number = self.rest()[..digits]
-            .parse::<u32>()
-            .ok()
-            .filter(|_| digits == 1 || self.dialect != Dialect::Dash);
+        let number = if digits == 1 || self.dialect != Dialect::Dash {
+            self.rest()[..digits].parse::<u32>().ok()
+        } else {
+            None
+        };
         self.at += if number.is_some() { digits } else { 0 };
         let is_process =
             self.dialect != Dialect::Dash && ["<(", ">("].iter().any(|it| self.rest().starts_with(it));

@@ -66,7 +66,7 @@ impl ExpectedFailures {
 
     /// `varied` repeats the requests of other workloads, and with them their failures.
     fn covers_failure(&self, test: &Test, failure: &Finding) -> bool {
-        let repeated = failure.request_kind().filter(|_| test.workload == Workload::Varied);
+        let repeated = if test.workload == Workload::Varied { failure.request_kind() } else { None };
         let mut workloads = [test.workload].into_iter().chain(repeated);
         workloads.any(|workload| self.expects(&Test { workload, ..test.clone() }, failure.check))
     }

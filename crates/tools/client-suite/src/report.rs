@@ -95,7 +95,13 @@ impl Report<'_> {
             });
             let skipped = match outcome {
                 Outcome::Expected => Some(format!("expected failure: {summary}")),
-                _ => result.obstacle.clone().filter(|_| outcome == Outcome::NotJudged),
+                _ => {
+                    if outcome == Outcome::NotJudged {
+                        result.obstacle.clone()
+                    } else {
+                        None
+                    }
+                }
             };
             let warning = (outcome == Outcome::Remark).then_some(summary);
             checks::Check { name: title(result), failure, skipped, warning, ..checks::Check::default() }

@@ -384,7 +384,7 @@ impl ClusterState {
         let owner =
             |slot: Slot| self.select(|node| node.runs() && node.slots.contains(slot)).first().copied();
         let neighbours = beside.map(|slot| slot.and_then(owner));
-        let enclosing = neighbours[0].filter(|_| neighbours[0] == neighbours[1]);
+        let enclosing = if neighbours[0] == neighbours[1] { neighbours[0] } else { None };
         let spare = self.spares().into_iter().rev().max_by_key(|spare| self.keys(*spare));
         enclosing.or(spare).or(neighbours[0]).or(neighbours[1])
     }

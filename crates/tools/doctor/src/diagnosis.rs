@@ -84,7 +84,7 @@ fn grouped(pairs: &[(usize, usize)]) -> LiteMap<usize, Vec<usize>> {
 fn missing_nodes(state: &ClusterState) -> Vec<String> {
     let spares = state.select(|it| it.runs() && !it.is_replica && it.slots.is_empty() && !it.is_outside);
     let spares: Vec<String> = spares.into_iter().map(|spare| state.name(spare).to_owned()).collect();
-    let shard = shard_of_spares(state).filter(|_| !spares.is_empty());
+    let shard = if spares.is_empty() { None } else { shard_of_spares(state) };
     let is_partial = state.is_partial();
     let sentence = |node: usize| match missing_node(state, node, is_partial) {
         text if shard == Some(node) => {

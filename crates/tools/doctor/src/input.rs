@@ -124,7 +124,7 @@ impl Input {
             {
                 self.silences.insert(address, section.silence());
             }
-            let asked_at = section.address.filter(|_| views.len() == 1);
+            let asked_at = if views.len() == 1 { section.address } else { None };
             self.views
                 .extend(views.into_iter().map(|view| RecordedView { asked_at: asked_at.clone(), ..view }));
         }

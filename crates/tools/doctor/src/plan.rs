@@ -117,7 +117,7 @@ impl<'a> Planner<'a> {
             let node = &state.nodes[index];
             // If the whole shard is down, only a replica may have its data.
             let stopped = state.select(|it| it.master == Some(node.id) && it.status != Status::Replaced);
-            let stopped = stopped.first().copied().filter(|_| strategy == Strategy::Promote);
+            let stopped = if strategy == Strategy::Promote { stopped.first().copied() } else { None };
             let heir = best_replica(state, index).or(stopped).filter(|_| !node.slots.is_empty());
             let is_lost = node.status == Status::Replaced;
             // A node whose place a new node has taken has lost its nodes.conf, and a forgotten one stays outside.

@@ -175,7 +175,13 @@ fn without_masters(state: &ClusterState) -> Option<Service> {
         format!("yes: {slots}, and all others unless cluster-require-full-coverage is no")
     };
     let why = match count {
-        0 => Some(format!("no node owns {slots}")).filter(|_| state.nodes.len() > 1),
+        0 => {
+            if state.nodes.len() > 1 {
+                Some(format!("no node owns {slots}"))
+            } else {
+                None
+            }
+        }
         _ => missing.iter().all(is_unheard).then_some(who),
     };
     Some((down, why))

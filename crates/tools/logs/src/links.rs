@@ -117,8 +117,11 @@ fn cut_off(night: &Night, node: usize, since_ms: i64, timeout_ms: i64) -> Fault 
         at_ms: since_ms - timeout_ms * TO_PFAIL / 100,
         within_ms: timeout_ms / 2,
         // Had it lasted, a FAIL would have followed.
-        assumed_until_ms: Some(since_ms + timeout_ms / 10)
-            .filter(|_| night.span_ms().1 > since_ms + timeout_ms),
+        assumed_until_ms: if night.span_ms().1 > since_ms + timeout_ms {
+            Some(since_ms + timeout_ms / 10)
+        } else {
+            None
+        },
         sides: vec![vec![node], others],
         certainty: Certainty::Unsure,
         or: vec!["the process froze for a moment"],

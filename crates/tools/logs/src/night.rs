@@ -122,7 +122,7 @@ impl Night {
         // The port alone is enough if no other host is known to use it. Most hosts use the default port.
         let is_local = ["127.0.0.1", "::1", "localhost"].contains(&host);
         let is_telling = is_local || port != "6379" && !self.shared_ports.contains(port);
-        has(address).or_else(|| has(&format!(":{port}")).filter(|_| is_telling))
+        has(address).or_else(|| if is_telling { has(&format!(":{port}")) } else { None })
     }
 
     /// The master that a member followed at a time, or was about to follow.
@@ -421,7 +421,7 @@ fn failed_master(member: &NightMember, at_ms: i64) -> Option<LoggedId> {
     let before = member.between(at_ms - REACTION_MS, at_ms).iter();
     let is_manual = before.clone().any(|moment| matches!(moment.said, LogStatement::FailoverRequested(_)));
     let failed: BTreeSet<LoggedId> = before.filter_map(|moment| moment.said.failed()).gather();
-    failed.first().copied().filter(|_| failed.len() == 1 && !is_manual)
+    if failed.len() == 1 && !is_manual { failed.first().copied() } else { None }
 }
 
 /// The addresses of a member's masters and replicas.

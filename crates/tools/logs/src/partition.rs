@@ -212,7 +212,7 @@ fn of_isolation(
     let seen_ms = outages.iter().filter(|outage| outage.subject == node && !outage.is_late);
     let seen_ms = seen_ms.filter_map(|outage| outage.cleared_ms).find(|at_ms| *at_ms > since_ms);
     let until_ms = [up_ms, isolation.heard_ms, seen_ms].into_iter().flatten().min();
-    let until_ms = until_ms.filter(|_| up_ms.is_some() || seen_ms.is_some());
+    let until_ms = if up_ms.is_some() || seen_ms.is_some() { until_ms } else { None };
     LostMajority { node, since_ms, until_ms, is_silent: false }
 }
 

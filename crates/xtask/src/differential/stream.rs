@@ -112,7 +112,7 @@ fn writes_with_databases(stream: Vec<Command>, selected: &mut Option<Command>) -
         if command.is(0, "select") {
             *selected = Some(command).filter(|select| !select.is(1, "0"));
         } else if !is_one_of(&["ping", "replconf"]) {
-            compared.extend(selected.clone().filter(|_| !is_one_of(&["multi", "exec"])));
+            compared.extend(if is_one_of(&["multi", "exec"]) { None } else { selected.clone() });
             compared.push(command);
         }
     }

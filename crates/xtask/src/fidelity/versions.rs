@@ -52,8 +52,11 @@ pub(super) fn compare_versions(
                 if measured.len() == 0 {
                     continue;
                 }
-                let one_way =
-                    measured.sample("vote_after_ms").mean().filter(|_| fault == MeasuredFault::Kill9Twice);
+                let one_way = if fault == MeasuredFault::Kill9Twice {
+                    measured.sample("vote_after_ms").mean()
+                } else {
+                    None
+                };
                 let measured = match fault {
                     MeasuredFault::Kill9 => {
                         measured.and(of_replicas.only("node_timeout_ms", &node_timeout_ms.to_string()))

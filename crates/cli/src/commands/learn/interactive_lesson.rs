@@ -158,7 +158,7 @@ impl<'r> InteractiveLesson<'r> {
     /// What the reader can type now.
     fn choices(&self) -> String {
         let is_last = self.now.step + 1 == self.now.scenario.lesson.len();
-        let question = self.open_question().filter(|_| self.unread.is_empty());
+        let question = if self.unread.is_empty() { self.open_question() } else { None };
         let answers = question.map(|question| format!("1-{} answer", question.answers.len()));
         let on = match () {
             () if !self.unread.is_empty() => "[Enter] read on",

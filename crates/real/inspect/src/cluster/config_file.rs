@@ -120,7 +120,7 @@ impl ConfigFile {
 
     /// The text that the server saved last; `None` before its first save, and during a save.
     pub(super) fn settled_text(&self) -> Option<&[u8]> {
-        self.saved.as_deref().filter(|_| self.open.is_none() && self.awaited.is_none())
+        if self.open.is_none() && self.awaited.is_none() { self.saved.as_deref() } else { None }
     }
 
     /// The text of the current save, while the server waits for its write.

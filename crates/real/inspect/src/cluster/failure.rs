@@ -158,8 +158,11 @@ impl Failures {
             let is_of_stranger = |packet: &&Packet| {
                 packet.is_answer() && packet.peer == Some(subject) && packet.sender() != subject
             };
-            let answer =
-                evidence.packets().find(is_of_stranger).filter(|_| evidence.has(Change::ResetNodeHasFailed));
+            let answer = if evidence.has(Change::ResetNodeHasFailed) {
+                evidence.packets().find(is_of_stranger)
+            } else {
+                None
+            };
             match (announcement, answer) {
                 (Some(packet), _) => sink.emit(Event::FailReceived { subject, from: packet.sender() }),
                 (None, Some(answer)) => {

@@ -181,7 +181,7 @@ impl Host {
             Event::Reconfigured { cause, .. } => {
                 self.has_migrated = cause == ReconfigureCause::Migration;
                 link.adopted = Some((at_ns, cause != ReconfigureCause::SlotsTaken));
-                link.stream = link.stream.filter(|_| cause == ReconfigureCause::SlotsTaken);
+                link.stream = if cause == ReconfigureCause::SlotsTaken { link.stream } else { None };
             }
             Event::ConfigEpochChanged { cause, .. } => {
                 let is_unvoted =

@@ -29,7 +29,7 @@ pub(super) enum Scope {
 
 impl Scope {
     pub(super) fn of(slots: SlotSet) -> Scope {
-        let only = slots.iter().next().filter(|_| slots.len() == 1);
+        let only = if slots.len() == 1 { slots.iter().next() } else { None };
         only.map_or(Scope::Some(slots), Scope::One)
     }
 }

@@ -146,7 +146,7 @@ pub(super) fn has_data_in_memory(place: Place, world: &dyn WorldView) -> bool {
 
 /// Whether this node answers a read of an existing key in this slot.
 fn answers_reads(place: Place, slot: Slot, world: &dyn WorldView) -> bool {
-    let node = world.node(place).filter(|_| world.process(place) == Process::Running);
+    let node = if world.process(place) == Process::Running { world.node(place) } else { None };
     node.is_some_and(|node| {
         let is_up = node.state_ok() || node.settings().cluster_allow_reads_when_down;
         is_up && node.owner(slot) == Some(node.me()) && !node.is_loading()

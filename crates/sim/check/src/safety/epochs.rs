@@ -164,7 +164,8 @@ impl Epochs {
             found.extend(saved.map(|was| changed(CONFIG_EPOCH, was, look.config).with(Forgotten::OwnEpoch)));
         }
         // A replica's line in nodes.conf has the epoch of its master, which it must not take for its own (EP-8).
-        let highest = self.highest.get(&look.node).filter(|_| !look.is_master && look.shows_own_config);
+        let highest =
+            if !look.is_master && look.shows_own_config { self.highest.get(&look.node) } else { None };
         let highest = highest.filter(|highest| **highest < look.config);
         found.extend(highest.map(|was| changed(CONFIG_EPOCH, *was, look.config).with(Forgotten::OwnEpoch)));
         found

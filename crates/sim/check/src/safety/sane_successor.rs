@@ -109,7 +109,13 @@ impl Invariant for SaneSuccessor {
             let Some(node) = scene.world.node(place) else { continue };
             let Some(master) = master_of(node) else { continue };
             let lineage = match scene.find_running(master) {
-                Some(_) => self.of_master(master, scene).filter(|_| node.replication_up()),
+                Some(_) => {
+                    if node.replication_up() {
+                        self.of_master(master, scene)
+                    } else {
+                        None
+                    }
+                }
                 // A recorded state: the replica synchronised before its master went down.
                 None => Some(self.of_absent_master(master)),
             };

@@ -124,7 +124,7 @@ fn lookup_outside_command(violation: &Violation, scene: Scene<'_>) -> Option<Mar
         _ => false,
     };
     let is_it = report.signature == "SIGSEGV in lookupKey" && report.stack.windows(2).take(4).any(is_outside);
-    exit(ExitCause::Signal, violation, scene).filter(|_| is_it)
+    if is_it { exit(ExitCause::Signal, violation, scene) } else { None }
 }
 
 fn timeout_in_shutdown(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
@@ -134,7 +134,7 @@ fn timeout_in_shutdown(violation: &Violation, scene: Scene<'_>) -> Option<Mark> 
         .last_of(place, &[EventKind::Started, EventKind::ShutdownWaits, EventKind::ShutdownCancelled])?;
     let is_it = report.signature.contains("Unknown btype in replyToBlockedClientTimedOut")
         && last.event == Event::ShutdownWaits;
-    exit(ExitCause::Assertion, violation, scene).filter(|_| is_it)
+    if is_it { exit(ExitCause::Assertion, violation, scene) } else { None }
 }
 
 /// A build may split off the body of `readSyncBulkPayload`, which then has no name. The other callers have one.
@@ -189,7 +189,7 @@ fn channel_in_other_slot(violation: &Violation, scene: Scene<'_>) -> Option<Mark
     let is_it = report.signature.contains(text)
         && has("pubsubUnsubscribeAllChannelsInternal")
         && (is_in_transaction || is_in_script);
-    exit(why, violation, scene).filter(|_| is_it)
+    if is_it { exit(why, violation, scene) } else { None }
 }
 
 /// The evidence is the place of the loop, and the state in which the first PING of a replica must hang the server.
@@ -293,7 +293,7 @@ fn freed_source(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let command = report.stack.iter().position(|name| name == "zrangestoreCommand")?;
     let callee = report.stack[..command].iter().rfind(|name| name.as_str() != "zrangeGenericCommand")?;
     let is_it = matches!(callee.as_str(), "kvobjAllocSize" | "zsetAllocSize");
-    exit(ExitCause::Signal, violation, scene).filter(|_| is_it)
+    if is_it { exit(ExitCause::Signal, violation, scene) } else { None }
 }
 
 /// The master of a node in the table of the last process at a place, with the record of that change. The table ends with
@@ -331,7 +331,7 @@ pub(super) fn exit_at(
 ) -> Option<Mark> {
     let report = scene.world.crash_report(violation.places[0])?;
     let has_frames = frames.iter().all(|frame| report.stack.iter().any(|name| name == frame));
-    exit(why, violation, scene).filter(|_| has_frames && report.signature.contains(text))
+    if has_frames && report.signature.contains(text) { exit(why, violation, scene) } else { None }
 }
 
 /// Whether a frame is only an offset in the binary.

@@ -272,7 +272,7 @@ fn lost_addresses(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let start = owners_keeping_down(place, scene).into_iter().find_map(|owner| {
         let known = scene.running(place)?.peer(scene.running(owner)?.me())?;
         let is_lost = !cluster.contains(&owner) && !scene.world.has_address(owner, known.address);
-        scene.last_of(owner, &[EventKind::Started]).filter(|_| is_lost)
+        if is_lost { scene.last_of(owner, &[EventKind::Started]) } else { None }
     })?;
     Some(Mark::of(start).touching(place))
 }

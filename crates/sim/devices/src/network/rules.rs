@@ -321,7 +321,11 @@ impl Rules {
             if !rule.covers(from, to) {
                 return None;
             }
-            how.loss_per_million.filter(|_| how.only.is_empty() && how.count.is_none() && how.aim.is_none())
+            if how.only.is_empty() && how.count.is_none() && how.aim.is_none() {
+                how.loss_per_million
+            } else {
+                None
+            }
         };
         self.degrades(from, to) && self.in_force.iter().rev().find_map(loss_of) >= Some(1_000_000)
     }
@@ -489,13 +493,13 @@ impl Rules {
         loss: Option<u32>,
         lost: u64,
     ) {
-        for id in latency.into_iter().chain(bandwidth.filter(|_| bandwidth != latency)) {
+        for id in latency.into_iter().chain(if bandwidth != latency { bandwidth } else { None }) {
             self.all[id as usize].ledger.delayed += 1;
         }
         if let Some(id) = loss {
             self.all[id as usize].ledger.lost += lost;
         }
-        let unlucky = loss.filter(|_| lost > 0 && loss != latency);
+        let unlucky = if lost > 0 && loss != latency { loss } else { None };
         for id in latency.into_iter().chain(unlucky) {
             self.all[id as usize].hit += 1;
         }

@@ -158,8 +158,11 @@ impl Log {
         if role == LoggedRole::Replica && line.role == role {
             self.drop_role_of_start(line.at_ms);
         }
-        let first =
-            self.roles.is_empty().then_some((line.at_ms - 1, line.role)).filter(|_| role != line.role);
+        let first = if role != line.role {
+            self.roles.is_empty().then_some((line.at_ms - 1, line.role))
+        } else {
+            None
+        };
         for (at_ms, role) in first.into_iter().chain([(line.at_ms, role)]) {
             let has_role = matches!(role, LoggedRole::Master | LoggedRole::Replica);
             if has_role && self.roles.last().is_none_or(|(_, last)| *last != role) {

@@ -98,7 +98,7 @@ impl Notice {
 
     /// The address of the replica, if it says that a master has sent all its data.
     pub fn synced_replica(&self) -> Option<&str> {
-        self.sentence.rsplit(' ').next().filter(|_| self.kind.word == "replica-synced")
+        if self.kind.word == "replica-synced" { self.sentence.rsplit(' ').next() } else { None }
     }
 
     pub(crate) fn parse(text: &str) -> Option<Notice> {

@@ -198,7 +198,7 @@ fn read_import(reader: &mut RdbReader<'_>) -> Result<SlotImport, RdbError> {
 /// VALKEY.
 fn read_header(reader: &mut RdbReader<'_>, server: Model) -> Result<i64, RdbError> {
     let head: [u8; 9] = reader.array()?;
-    let of_valkey = head.strip_prefix(b"VALKEY").filter(|_| server.has(Change::RdbNamesValkey));
+    let of_valkey = if server.has(Change::RdbNamesValkey) { head.strip_prefix(b"VALKEY") } else { None };
     let Some(number) = head.strip_prefix(b"REDIS").or(of_valkey) else {
         return Err(reader.fault(RdbFault::Signature));
     };

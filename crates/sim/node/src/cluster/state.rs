@@ -41,7 +41,7 @@ impl Cluster {
         }
         let Coverage { masters, reachable, uncovered, .. } = self.coverage;
         self.size = if self.keeps(Rule::SilentMastersCount) { masters } else { reachable };
-        let uncovered = uncovered.filter(|_| self.settings.cluster_require_full_coverage);
+        let uncovered = if self.settings.cluster_require_full_coverage { uncovered } else { None };
         let needed = self.quorum(Rule::MajorityServes);
         let is_minority = reachable < needed && self.keeps(Rule::MinorityStops);
         let minority = is_minority.then_some(StateCause::Minority { reachable, needed });

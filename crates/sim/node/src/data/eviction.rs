@@ -81,7 +81,7 @@ fn effective_policy(data: &Data) -> MaxmemoryPolicy {
 
 /// The memory that `maxmemory` limits. With data of real size that includes the backlog, but no output buffers beyond it.
 fn counted_memory(data: &Data) -> u64 {
-    let backlog = data.replication.backlog.as_ref().filter(|_| !data.keyspace.bulk().is_zero());
+    let backlog = if data.keyspace.bulk().is_zero() { None } else { data.replication.backlog.as_ref() };
     data.allocated_memory() + backlog.map_or(0, |backlog| backlog.len().min(data.settings.repl_backlog_size))
 }
 

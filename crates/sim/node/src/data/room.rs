@@ -136,7 +136,7 @@ impl Data {
 impl KeyContext<'_> {
     /// The bytes by which the data may grow. A replayed command has no limit, because a master has accepted it.
     pub(super) fn data_room(&self) -> u64 {
-        let room = self.execution.room.filter(|_| !self.execution.replayed);
+        let room = if self.execution.replayed { None } else { self.execution.room };
         room.map_or(u64::MAX, |room| room.data.max(0).cast_unsigned())
     }
 

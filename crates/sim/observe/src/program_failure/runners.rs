@@ -73,7 +73,8 @@ fn heading<'a>(lines: &[&'a str], at: usize) -> Option<(&'a str, TestRunner)> {
         return Some((name, TestRunner::Jest));
     }
     let is_below_rule = at > 0 && lines[at - 1].starts_with("======");
-    let unittest = line.strip_prefix("FAIL: ").or(line.strip_prefix("ERROR: ")).filter(|_| is_below_rule);
+    let unittest =
+        if is_below_rule { line.strip_prefix("FAIL: ").or(line.strip_prefix("ERROR: ")) } else { None };
     let node = || Some(line.strip_prefix("✖ ")?.strip_suffix("ms)")?.rsplit_once(" (")?.0);
     let cargo = || line.strip_prefix("---- ")?.strip_suffix(" stdout ----");
     let maven = || {

@@ -30,7 +30,7 @@ pub(super) fn last_in(lines: &[&str]) -> Option<ProgramFailure> {
     let from = python.as_ref().map_or(0, |it| it.span.end);
     let other = (from..lines.len()).rev().find_map(|at| {
         let line = lines[at];
-        let message = thrown(line).filter(|_| Some(indentation(line)) == depth);
+        let message = if Some(indentation(line)) == depth { thrown(line) } else { None };
         let panic = (line.starts_with("panic: ") || line.starts_with("fatal error: ")).then_some(line);
         rust(lines, at).or_else(|| Some(with_frames(message.or(panic)?, lines, at)))
     });

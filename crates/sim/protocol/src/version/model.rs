@@ -188,7 +188,7 @@ impl Model {
         };
         let meant: Vec<Model> = models.filter(is_meant).collect();
         // `redis-7` could be either of two.
-        meant.first().copied().filter(|_| meant.len() == 1)
+        if meant.len() == 1 { meant.first().copied() } else { None }
     }
 }
 

@@ -171,9 +171,11 @@ impl<'a> LossGroup<'a> {
         evidence.remarks.push(format!("{winner} replaced {by} at {at}{}", offsets.unwrap_or_default()));
         // Without min-replicas-to-write an isolated master accepts writes until then (ST-5).
         let is_fenced = |event: &Event| matches!(event, Event::StateFail { .. });
-        let fenced = run
-            .first_at(acker, afterwards, is_fenced)
-            .filter(|_| self.last.cause == LossCause::IsolatedMaster);
+        let fenced = if self.last.cause == LossCause::IsolatedMaster {
+            run.first_at(acker, afterwards, is_fenced)
+        } else {
+            None
+        };
         if let Some(fenced) = fenced {
             let at = run.time(run.records[fenced].at_ns);
             evidence.remarks.push(format!("{by} did not notice until {at} that the cluster was down"));

@@ -62,7 +62,13 @@ impl<'a> Obstacles<'a> {
             .iter()
             .filter_map(|record| match record.event {
                 Event::Pfail { subject } => run.place_of(subject),
-                ref event => record.place.filter(|_| stops_process(event)),
+                ref event => {
+                    if stops_process(event) {
+                        record.place
+                    } else {
+                        None
+                    }
+                }
             })
             .gather();
         let had_reason = |place: &Place| {

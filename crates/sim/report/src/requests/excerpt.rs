@@ -107,7 +107,7 @@ fn folded<'a>(contents: Vec<(u64, Content<'a>)>, worst: Option<ShownRequest<'_>>
                     _ => None,
                 };
                 // All nodes give the same redirection or refusal.
-                let node = it.logged.node.filter(|_| it.logged.rejection().is_none());
+                let node = if it.logged.rejection().is_none() { it.logged.node } else { None };
                 let kind = (it.application.client, node, name, it.logged.end as u8, code, it.trouble());
                 let first = firsts.entry(kind).or_insert(new);
                 if is_same(Some(*it), worst) {

@@ -32,7 +32,13 @@ impl Expectations {
         };
         for item in &mut self.items {
             let missed_ns = match &item.judged {
-                Some(judged) => item.checked_ns.filter(|_| judged.is_err()),
+                Some(judged) => {
+                    if judged.is_err() {
+                        item.checked_ns
+                    } else {
+                        None
+                    }
+                }
                 None => item.bound.outcome().and_then(Result::err).map(|(at_ns, _)| at_ns),
             };
             item.known_cause = missed_ns.and_then(|at_ns| explain(item.dependence.take(), at_ns));

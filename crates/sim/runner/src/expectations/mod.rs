@@ -293,7 +293,7 @@ impl Expectations {
 
     /// Notes that the run is stopped now.
     pub(crate) fn note_abort(&mut self, cause: &'static str) {
-        self.abort = Some(cause).filter(|_| !self.is_closed);
+        self.abort = if self.is_closed { None } else { Some(cause) };
     }
 
     /// Evaluates the expectations at the end of the scenario's period; nothing later changes their results. Only an

@@ -28,7 +28,7 @@ pub(super) fn obstacle_to_expectation(spec: &Expectation, seen: u64, end: &RunEn
         Expectation::Event { .. } | Expectation::Never { .. } | Expectation::Seen { .. } => {
             let (wanted, count) = spec.events()?;
             let is_settled = wanted.reason.is_none() && is_settled_by(seen, count);
-            obstacle_to_events(&wanted, end).filter(|_| !is_settled)
+            if is_settled { None } else { obstacle_to_events(&wanted, end) }
         }
         Expectation::Eventually { state, node, .. } | Expectation::Now { state, node } => {
             fact(fact_behind(*state), node.as_ref())

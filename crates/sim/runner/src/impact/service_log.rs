@@ -81,7 +81,7 @@ impl ServiceLog {
         if self.masters.len() <= place.index() {
             self.masters.resize(place.index() + 1, Master::default());
         }
-        let node = view.node(place).filter(|_| view.process(place) == Process::Running);
+        let node = if view.process(place) == Process::Running { view.node(place) } else { None };
         let master = node.and_then(|node| node.peer(node.me())).filter(|me| me.flags.any(NodeFlags::MASTER));
         self.update(place, master.map_or_else(SlotSet::empty, |me| me.slots), view);
     }

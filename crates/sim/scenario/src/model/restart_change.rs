@@ -29,7 +29,8 @@ impl RestartChange {
 
     /// Its keys in a `restart` entry.
     pub(crate) fn write_keys(&self) -> Vec<(String, Json)> {
-        let settings = self.settings.write(&ValueKind::Settings).filter(|_| !self.settings.is_empty());
+        let settings =
+            if self.settings.is_empty() { None } else { self.settings.write(&ValueKind::Settings) };
         let keys = [("settings", settings), ("old-address-of", self.old_address_of.as_ref().map(Json::text))];
         keys.into_iter().filter_map(|(key, value)| Some((key.to_owned(), value?))).collect()
     }

@@ -126,7 +126,7 @@ impl Reading<'_> {
     /// Warns of a server that would not start with its ports. It is no error, because stored scenarios must still open.
     fn check_ports(&mut self, node: &TreeNode, overrides: &[TreeNode], cluster: &Cluster, count: usize) {
         let own: Vec<&TreeNode> = overrides.iter().filter_map(|host| host.get("settings")).collect();
-        let common = node.get("settings").filter(|_| own.len() < count);
+        let common = if own.len() < count { node.get("settings") } else { None };
         for place in common.into_iter().chain(own) {
             let all = [cluster.settings.clone(), settings::read(place)].concat();
             if let Some(why) = settings::port_conflict(&all) {

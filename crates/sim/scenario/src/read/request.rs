@@ -15,13 +15,13 @@ impl Reading<'_> {
         }
         let Some(command) = key("command") else {
             self.refuse_key(
-                entry.get(word).filter(|_| kind.is_some_and(ActionKind::needs_request)),
+                if kind.is_some_and(ActionKind::needs_request) { entry.get(word) } else { None },
                 format!("\"{word}\" needs a request"),
                 "let the entry wait for one, as in \"when\": { \"command\": \"SET\" }",
             );
             let message = "\"nth\" needs \"event\" or \"command\"".to_owned();
             return self.refuse_key(
-                key("nth").filter(|_| key("event").is_none()),
+                if key("event").is_none() { key("nth") } else { None },
                 message,
                 "say what to count",
             );

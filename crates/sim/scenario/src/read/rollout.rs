@@ -58,7 +58,7 @@ impl Rollout {
             Steps { id: &id, must_fire: mark.must_fire, next: (id.clone(), Span::ZERO), entries: vec![mark] };
         for (index, name) in nodes.iter().enumerate() {
             let previous = index.checked_sub(1).map(|before| nodes[before].clone());
-            let old_address_of = previous.filter(|_| self.address == RolloutAddress::Reused);
+            let old_address_of = if self.address == RolloutAddress::Reused { previous } else { None };
             steps.add_hooks(self, name);
             let restart = steps.add_restart(self, name);
             RestartChange { settings: self.settings.clone(), old_address_of, model: None }

@@ -150,7 +150,7 @@ impl Reading<'_> {
 
     fn last_step(&self, reference: &str) -> Option<&String> {
         let (edge, id) = split_edge(reference);
-        self.last_steps.get(id).filter(|_| edge == Edge::End)
+        if edge == Edge::End { self.last_steps.get(id) } else { None }
     }
 
     fn check_step_id(&mut self, id: &str, node: &TreeNode) {

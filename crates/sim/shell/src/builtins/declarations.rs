@@ -65,7 +65,8 @@ pub(crate) fn declare(shell: &mut Interpreter, options: &Options) -> CommandOutc
 pub(crate) fn unset(shell: &mut Interpreter, options: &Options) -> CommandOutcome {
     let mut status = 0;
     for word in &options.operands {
-        let element = word.strip_suffix(']').and_then(|it| it.split_once('[')).filter(|_| shell.is_bash());
+        let element =
+            if shell.is_bash() { word.strip_suffix(']').and_then(|it| it.split_once('[')) } else { None };
         let may_be_function = shell.is_bash() && !options.has('v') && shell.variables.get(word).is_none();
         if options.has('f') || may_be_function && shell.functions.contains_key(word) {
             Arc::make_mut(&mut shell.functions).remove(word);

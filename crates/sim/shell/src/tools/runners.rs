@@ -97,8 +97,11 @@ pub(crate) async fn shell(shell: &mut Interpreter, options: &Options) -> Command
 pub(crate) async fn timeout(shell: &mut Interpreter, options: &Options) -> CommandOutcome {
     let number =
         options.value('s').map_or(Some(15), signal_number).filter(|number| [2, 9, 15].contains(number));
-    let span_ns =
-        options.operands.first().and_then(|text| nanoseconds(text)).filter(|_| options.operands.len() > 1);
+    let span_ns = if options.operands.len() > 1 {
+        options.operands.first().and_then(|text| nanoseconds(text))
+    } else {
+        None
+    };
     let (number, span_ns) = number.zip(span_ns).ok_or_else(|| options.refuse(shell))?;
     let words = options.operands[1..].to_vec();
     if span_ns == 0 {

@@ -201,7 +201,8 @@ pub(crate) fn expr(shell: &mut Interpreter, options: &Options) -> CommandOutcome
         "=" if is_comparison => Some("==".to_owned()),
         sign => (is_comparison || ["+", "-", "*", "/", "%"].contains(&sign)).then(|| sign.to_owned()),
     });
-    let expression = tokens.collect::<Option<String>>().filter(|_| words.len() % 2 == 1 && words.len() > 1);
+    let expression =
+        if words.len() % 2 == 1 && words.len() > 1 { tokens.collect::<Option<String>>() } else { None };
     match shell.try_to_calculate(&expression.ok_or_else(|| options.refuse(shell))?)? {
         Ok(value) => shell.print_line(&value.to_string()).map(|()| i32::from(value == 0)),
         Err(message) => {

@@ -78,7 +78,7 @@ impl HostContext<'_> {
 
     /// Records an event of this host. `node` is the host's node, which the listener may look at.
     pub(super) fn record(&mut self, node: Option<&dyn NodeView>, event: Event) {
-        let node = node.filter(|_| self.machine.has_process());
+        let node = if self.machine.has_process() { node } else { None };
         let borrowed = Some(HostStatus { process: self.machine.process_state(), node });
         let hosts = HostList { before: self.before, borrowed, after: self.after };
         record_event(Some(self.place()), event, hosts, self.io, self.listener, self.schedule);

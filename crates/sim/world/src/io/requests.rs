@@ -368,7 +368,8 @@ impl Connection {
 
     fn unsent_requests(&self) -> impl DoubleEndedIterator<Item = (&Command, &[Command], Sent)> {
         self.unsent.iter().enumerate().map(|(index, (command, sent))| {
-            let queued = self.conversation.transaction().filter(|_| index == 0 && command.is(0, "EXEC"));
+            let queued =
+                if index == 0 && command.is(0, "EXEC") { self.conversation.transaction() } else { None };
             (command, queued.unwrap_or_default(), *sent)
         })
     }

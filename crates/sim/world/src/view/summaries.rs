@@ -110,6 +110,6 @@ impl<'a> At<'a> {
         let ids = replica.replication_id().zip(master.replication_id());
         let has_same_stream =
             ids.map_or_else(|| replica.replication_up(), |(own, of_master)| own == of_master);
-        u64::try_from(master.offset().0 - replica.offset().0).ok().filter(|_| has_same_stream)
+        if has_same_stream { u64::try_from(master.offset().0 - replica.offset().0).ok() } else { None }
     }
 }

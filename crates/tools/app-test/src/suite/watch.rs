@@ -35,7 +35,7 @@ impl Watch {
                 self.read_byte(byte);
             }
         }
-        self.status.filter(|_| position + bytes.len() >= self.length)
+        if position + bytes.len() >= self.length { self.status } else { None }
     }
 
     /// The same for one line of a runner's report. Its bytes count for the positions too.
@@ -52,7 +52,7 @@ impl Watch {
                 self.status = Some(0);
             }
         }
-        self.status.filter(|_| position + line.len() >= self.length)
+        if position + line.len() >= self.length { self.status } else { None }
     }
 
     fn read_byte(&mut self, byte: u8) {

@@ -190,11 +190,11 @@ impl Column<'_> {
         for (seed, run) in &self.runs {
             for kind in self.problems_of(run) {
                 // The reason for an inconclusive run has times and names, which differ from seed to seed.
-                let reason = run
-                    .cost
-                    .as_ref()
-                    .and_then(|cost| cost.inconclusive.as_ref())
-                    .filter(|_| kind == INCONCLUSIVE);
+                let reason = if kind == INCONCLUSIVE {
+                    run.cost.as_ref().and_then(|cost| cost.inconclusive.as_ref())
+                } else {
+                    None
+                };
                 let says = reason.map_or_else(|| kind.clone(), |reason| format!("{kind} ({reason})"));
                 problems.entry(kind).or_insert(Problem { says, runs: 0, first_seed: *seed }).runs += 1;
             }

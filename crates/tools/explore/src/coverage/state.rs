@@ -85,7 +85,7 @@ impl CoverageState {
             (false, true) => CoverageRole::Replica,
             (false, false) => CoverageRole::CutOffReplica,
         };
-        let master = me.and_then(|me| node.peer(me.master?)).filter(|_| !is_master);
+        let master = if is_master { None } else { me.and_then(|me| node.peer(me.master?)) };
         let flagged = |flags| master.as_ref().is_some_and(|master| master.flags.any(flags));
         let special = if node.is_loading() {
             Special::Loads

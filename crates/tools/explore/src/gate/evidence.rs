@@ -152,7 +152,7 @@ pub(super) fn merge(parts: &[PathBuf], whole: &mut Folder, mut swept: Swept) -> 
     for path in parts {
         let (part, definition) = Folder::open_to_read(path)?;
         evidence.add_file(&part)?;
-        let seeds = definition.part().ok().filter(|_| evidence.is_settled);
+        let seeds = if evidence.is_settled { definition.part().ok() } else { None };
         settled.extend(seeds.map(|seeds| (seeds.first(), seeds.last())));
     }
     // Parts that ran out of their budget lack seeds, but together they are still the whole gate.

@@ -203,7 +203,7 @@ impl GateReport<'_> {
     fn details(&self, change: &Change, has_divergence: bool) -> Vec<String> {
         let seed = change.seed;
         let cut = if change.is_cut { ", cut after the divergence" } else { "" };
-        let mut lines = Vec::from_iter(first_line(change.text()).filter(|_| !change.mark.is_grave()));
+        let mut lines = Vec::from_iter(if change.mark.is_grave() { None } else { first_line(change.text()) });
         lines.push(match change.basis {
             Basis::Plan(counts) => format!("the plan of seed {seed}{cut}, with further seeds: {counts}"),
             Basis::Sweep(Counts { pairs: 0, .. }) => {

@@ -504,7 +504,7 @@ impl Observer for Recorder<'_> {
 
     fn record(&mut self, record: &Record, _: &dyn WorldView) {
         self.is_over.set(record.at_ns >= self.until);
-        let place = record.place.filter(|_| !self.is_over.get());
+        let place = if self.is_over.get() { None } else { record.place };
         self.log.events.extend(place.map(|place| (place, record.event.kind(), record.at_ns)));
     }
 

@@ -85,7 +85,7 @@ fn contradictions(service: &TreeNode) -> Vec<(TextRange, String)> {
     let inner = |outer: &str, key: &str| service.get(outer).and_then(|node| node.get(key));
     let mode = service.get("network_mode").filter(|mode| mode.text() != Some(""));
     refuse(
-        mode.filter(|_| !section(service, "networks").is_empty()),
+        if section(service, "networks").is_empty() { None } else { mode },
         "a service has network_mode or networks, not both",
     );
     let scale = service.get("scale");
@@ -97,7 +97,7 @@ fn contradictions(service: &TreeNode) -> Vec<(TextRange, String)> {
     let count = replicas.or(scale).and_then(plain).and_then(|count| count.parse::<u64>().ok()).unwrap_or(1);
     let container = service.get("container_name");
     refuse(
-        container.filter(|_| count > 1),
+        if count > 1 { container } else { None },
         "several containers of a service cannot share one container_name",
     );
     let is_name = |name: &str| {

@@ -78,7 +78,7 @@ pub(super) fn read(build: &Build, import: &Import<'_>) -> Result<BuiltImage, Str
             "ARG" => {
                 let (name, value) = rest.split_once('=').unwrap_or((&rest, ""));
                 // Without a value it keeps that of an ARG before FROM.
-                let earlier = arguments.get(name).filter(|_| value.is_empty());
+                let earlier = if value.is_empty() { arguments.get(name) } else { None };
                 let value = build
                     .arguments
                     .get(name)

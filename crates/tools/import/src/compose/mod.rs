@@ -265,7 +265,7 @@ impl ComposeProject {
         {
             *text = passwords.starred(text);
         }
-        let scenario = scenario.filter(|_| !diagnostics.has_errors());
+        let scenario = if diagnostics.has_errors() { None } else { scenario };
         debug_assert!(scenario.is_some() || diagnostics.has_errors(), "a file was refused without a word");
         let mut imported =
             scenario.map(|scenario| Imported { scenario, ignored, notes, conditions, creation, local_ports });

@@ -35,7 +35,7 @@ impl ImageRelease {
         let is_bundle =
             kind == ImageKind::RedisStack || tag.starts_with("rs-") || image.contains("valkey-bundle");
         ImageRelease {
-            exact: below.filter(|_| below == above),
+            exact: if below == above { below } else { None },
             nearest,
             has_modules: is_bundle || version.has(Change::ModulesAreBundled),
         }

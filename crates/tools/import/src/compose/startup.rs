@@ -357,7 +357,7 @@ fn check_end(container: &Container<'_>, import: &mut Import<'_>) {
     if !is_certain {
         return;
     }
-    let error = rehearsal.errors.lines().last().filter(|_| status != 0);
+    let error = if status != 0 { rehearsal.errors.lines().last() } else { None };
     let message = format!(
         "the script of \"{}\" ends with status {status}, and the container takes its servers with it",
         container.service.name

@@ -72,7 +72,7 @@ pub fn import_fuzzer(text: &str, name: &str) -> (Option<Imported>, Diagnostics) 
     let FuzzerImport { mut diagnostics, ignored, notes } = import;
     crate::passwords::hide(&mut diagnostics, &[]);
     diagnostics.sort();
-    let scenario = scenario.filter(|_| !diagnostics.has_errors());
+    let scenario = if diagnostics.has_errors() { None } else { scenario };
     debug_assert!(scenario.is_some() || diagnostics.has_errors(), "a file was refused without a word");
     (
         scenario.map(|scenario| Imported {

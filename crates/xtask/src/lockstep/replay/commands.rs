@@ -70,7 +70,7 @@ impl Replay<'_> {
         if command.is(1, "saveconfig") && reply.is_some_and(Reply::is_error) {
             self.saves.last_mut().into_iter().for_each(|save| save.is_synced = false);
         }
-        let reply = reply.filter(|_| !command.is(1, "saveconfig"));
+        let reply = if command.is(1, "saveconfig") { None } else { reply };
         let lines = |reply: Option<&Reply>| text::reply_lines(command, reply?);
         let (Some(model), Some(server)) = (lines(own_reply.as_ref()), lines(reply)) else { return Ok(()) };
         self.counts.replies += 1;

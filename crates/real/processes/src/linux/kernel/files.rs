@@ -214,7 +214,7 @@ impl Kernel {
         if bytes.is_empty() {
             return Ok(0);
         }
-        let offset = position.or(offset).filter(|_| !appends);
+        let offset = if appends { None } else { position.or(offset) };
         self.ask_disk(FileRequest::Write { file, offset, bytes: bytes.to_vec() })?;
         self.inodes.note_change(inode, self.clock.wall_ns);
         if appends && position.is_none() {

@@ -97,7 +97,13 @@ pub(super) fn damaged_file(violation: &Violation, scene: Scene<'_>) -> Option<Te
         (case.is_orphaned_since(tear.mark.cause.at_ns) || is_listed(place)).then_some(tear)
     });
     let misread = |side: &Side<'_>| match side.owner {
-        None => tears::lost_owner(scene, side.place, case.slot).filter(|_| case.claimant.is_none()),
+        None => {
+            if case.claimant.is_none() {
+                tears::lost_owner(scene, side.place, case.slot)
+            } else {
+                None
+            }
+        }
         Some(owner) => {
             tears::misassigned(scene, side.place, case.slot, owner).filter(|_| case.is_stuck_on(owner))
         }
@@ -168,7 +174,8 @@ fn unaccepted<'a>(case: &Case<'a>) -> Option<&'a Move> {
                     (it.at_ns, it.cause, it.to) == (command.at_ns, BindCause::Command, command.loser)
                 });
             // Nobody hears the claim of a node that has been down since before the command.
-            let end = case.records_of(named).find(|it| is_end(&it.event)).filter(|_| case.is_gone(named));
+            let end =
+                if case.is_gone(named) { case.records_of(named).find(|it| is_end(&it.event)) } else { None };
             let is_unheard = is_crossed || end.is_some_and(|it| it.at_ns < command.at_ns);
             let has_taken = (case.history.was_claimed_by(named, command.at_ns, case.scene) && !is_unheard)
                 || case.history.own_moves(named).any(|it| it.at_ns >= command.at_ns && case.is_gain(it));

@@ -29,7 +29,7 @@ pub(super) fn forgotten_owner(case: &Case<'_>) -> Option<Mark> {
         // A forgotten owner that is gone cannot introduce the node that took over from it.
         let lost =
             case.history.moves_at(side.place).next().filter(|it| it.cause == BindCause::OwnerForgotten);
-        let lost = lost.filter(|_| case.claimant.is_none() || side.view.peer(owner).is_none());
+        let lost = if case.claimant.is_none() || side.view.peer(owner).is_none() { lost } else { None };
         let forget = || {
             let mut records = case.scene.records(side.place).filter(|_| side.view.peer(owner).is_none());
             records.find(|it| it.event == Event::NodeRemoved { node: owner, why: Departure::Forget })

@@ -49,7 +49,7 @@ pub(crate) fn clusterscan(
     let filter = ScanFilter::parse(command, 1, cx.behaviour.version)?;
     let matching = filter.pattern.and_then(pattern_slot);
     let only = filter.slot.or(matching);
-    let first = only.or(Slot::new(0)).filter(|_| matching.is_none() || matching == only);
+    let first = if matching.is_none() || matching == only { only.or(Slot::new(0)) } else { None };
     if word(command, 1) == b"0" {
         return reply(start_cursor(first), Vec::new());
     }
@@ -68,7 +68,7 @@ pub(crate) fn clusterscan(
     filter.check_limit()?;
     let cursor = match Keyspace::slot_of_cursor(next).filter(|_| next != 0) {
         Some(slot) => format!("{fingerprint}-{{{}}}-{next}", find_tag(slot)),
-        None => start_cursor(Slot::new(last.number() + 1).filter(|_| only.is_none())),
+        None => start_cursor(if only.is_none() { Slot::new(last.number() + 1) } else { None }),
     };
     reply(cursor, keys)
 }

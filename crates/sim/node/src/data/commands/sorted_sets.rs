@@ -56,7 +56,7 @@ impl AddOptions {
 
     /// The member's score after ZADD; `None` if an option such as NX or GT prevents the update.
     fn new_score(self, old: Option<f64>, score: f64) -> Result<Option<f64>, Reply> {
-        let Some(old) = old else { return Ok(Some(score).filter(|_| !self.only_old)) };
+        let Some(old) = old else { return Ok(if self.only_old { None } else { Some(score) }) };
         if self.only_new {
             return Ok(None);
         }

@@ -153,7 +153,7 @@ pub(crate) fn getdel(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult 
 pub(crate) fn getex(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
     let key = word(command, 1);
     let persist = command.len() == 3 && command.is(2, "persist");
-    let expiry = Expiry::parse_option(command, 2).filter(|_| command.len() == 4);
+    let expiry = if command.len() == 4 { Expiry::parse_option(command, 2) } else { None };
     if command.len() > 2 && !persist && expiry.is_none() {
         return Err(syntax_error());
     }

@@ -74,7 +74,7 @@ impl Persistence {
         lines.add_field("aof_rewrite_in_progress", u8::from(self.child.is_some()));
         lines.add_field("aof_rewrite_scheduled", u8::from(self.rewrite_scheduled));
         let now_s = clock.now_s();
-        let running = log.rewrites.since_s.filter(|_| self.child.is_some());
+        let running = if self.child.is_some() { log.rewrites.since_s } else { None };
         lines.add_field("aof_last_rewrite_time_sec", log.rewrites.took_s.unwrap_or(-1));
         lines.add_field("aof_current_rewrite_time_sec", running.map_or(-1, |since| now_s - since));
         lines.add_status_field("aof_last_bgrewrite_status", log.rewrites.failures == 0);

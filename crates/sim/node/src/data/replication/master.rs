@@ -361,7 +361,7 @@ impl Data {
             .replication
             .previous
             .is_some_and(|(previous, end)| id == previous && (from <= end.0 || any_place));
-        let backlog = self.replication.backlog.as_ref().filter(|_| same || earlier);
+        let backlog = if same || earlier { self.replication.backlog.as_ref() } else { None };
         let before = from.checked_sub(1).map(Offset);
         backlog.zip(before).is_some_and(|(backlog, before)| backlog.covers(before))
     }

@@ -290,7 +290,8 @@ impl Data {
     pub(super) fn send_ack_to_master(&mut self, cx: &mut Context<'_>) {
         let mut digits = itoa::Buffer::new();
         let offset = digits.format(self.replication.offset.0);
-        let durable = self.durable_offset().filter(|_| self.behaviour.has(Change::DisksAreWaitedFor));
+        let durable =
+            if self.behaviour.has(Change::DisksAreWaitedFor) { self.durable_offset() } else { None };
         let command = match durable {
             Some(durable) => Command::new(["REPLCONF", "ACK", offset, "FACK", &durable.to_string()]),
             None => Command::from_slices(&[b"REPLCONF", b"ACK", offset.as_bytes()]),
@@ -405,7 +406,7 @@ impl Replication {
 
     /// The master's address while the replication link is up; that link counts as a client (CM-38).
     pub(crate) fn connected_master_address(&self) -> Option<SocketAddr> {
-        self.link.address().filter(|_| self.link.is_up())
+        if self.link.is_up() { self.link.address() } else { None }
     }
 
     /// Caches this node's own replication ID and offset for a partial resync, because the new master may continue that

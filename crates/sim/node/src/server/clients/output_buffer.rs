@@ -88,7 +88,7 @@ impl Server {
         let is_replica = data.replication().is_attached(connection);
         let Some(session) = self.clients.session_mut(connection) else { return false };
         (session.output.unsent, session.output.fresh, session.output.is_of_real_client) = (bytes, 0, true);
-        let limit = session.output_limit(&self.settings).filter(|_| !is_replica);
+        let limit = if is_replica { None } else { session.output_limit(&self.settings) };
         session.output.overflows(limit.unwrap_or_default(), now_s)
     }
 

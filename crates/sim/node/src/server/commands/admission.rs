@@ -82,7 +82,7 @@ impl<'a> CheckedCommand<'a> {
         &self,
         data: &Data,
     ) -> impl Iterator<Item = (DatabaseId, (&'static Declaration, &'a Command))> + Clone {
-        let transaction = self.transaction.filter(|_| self.declaration.name == "exec");
+        let transaction = if self.declaration.name == "exec" { self.transaction } else { None };
         let queued =
             transaction.map_or(&[][..], Transaction::queued).iter().map(|(row, queued)| (*row, queued));
         let commands =
@@ -241,7 +241,7 @@ impl Server {
         self.refuse_if_read_only_replica(&request, data)
             .or_else(|| self.refuse_if_persistence_failed(&request, data))
             .or_else(|| self.refuse_if_too_few_replicas(&request, data))
-            .or_else(|| refuse_if_memory_may_grow(&request).filter(|_| lacks_memory))
+            .or_else(|| if lacks_memory { refuse_if_memory_may_grow(&request) } else { None })
             .or_else(|| self.refuse_if_master_link_down(&request, data))
     }
 

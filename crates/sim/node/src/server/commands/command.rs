@@ -200,7 +200,7 @@ fn describe_key_specs(known: &Declaration) -> Vec<Reply> {
         };
         let note = NOTES.iter().find(|(name, of, _)| (*name, *of) == (known.name, place));
         // The note of HGETEX explains a flag that Valkey does not give it.
-        let note = note.filter(|_| known.name != "hgetex" || spec.uses.contains("update"));
+        let note = if known.name != "hgetex" || spec.uses.contains("update") { note } else { None };
         let mut told: Vec<_> = note.map(|(.., note)| ("notes", text(note))).into_iter().collect();
         told.push(("flags", Reply::Set(spec.uses.split(' ').map(status_reply).collect())));
         told.extend([("begin_search", map_reply(begin)), ("find_keys", map_reply(extent))]);

@@ -170,7 +170,7 @@ impl Server {
     ) -> bool {
         let KeyWait { connection, declaration, command, run, database, .. } =
             self.clients.key_waits.all()[index].clone();
-        let only_key = changed_key.filter(|_| !self.has(Change::WaitsRunAgain));
+        let only_key = if self.has(Change::WaitsRunAgain) { None } else { changed_key };
         let command =
             only_key.and_then(|key| pop_from_one_key(declaration, &command, key)).unwrap_or(command);
         parts.data.select(database);

@@ -389,7 +389,7 @@ fn describe_error(lua: &Lua, failure: Value) -> Result<Table> {
     let line = |frame: &mlua::debug::Debug<'_>| {
         let is_of_user =
             frame.source().source.is_some_and(|source| [SCRIPT, LIBRARY].contains(&source.as_ref()));
-        frame.current_line().filter(|_| is_of_user)
+        if is_of_user { frame.current_line() } else { None }
     };
     let lines = (1..).map_while(|level| lua.inspect_stack(level, line));
     described.raw_set("line", lines.flatten().next())?;

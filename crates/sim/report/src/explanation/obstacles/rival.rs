@@ -76,7 +76,7 @@ pub(in crate::explanation) fn why_elected(run: RecordedRun<'_>, promotion: usize
                 Attempt::last(run, place, promotion).filter(|attempt| attempt.master == Some(master))?;
             let is_current =
                 attempt.closed.is_none_or(|closed| run.records[closed].at_ns as i64 >= winner.scheduled_ns());
-            last_candidacy(run, place, attempt.first, promotion).filter(|_| is_current)
+            if is_current { last_candidacy(run, place, attempt.first, promotion) } else { None }
         });
     let next = rivals.min_by_key(|rival| rival.due_ns)?;
     Some(winner.why_ahead_of(&next, &run.names_at(record.at_ns).node(master), &run.names))

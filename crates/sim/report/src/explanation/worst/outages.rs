@@ -103,7 +103,11 @@ fn of_downtime(run: RecordedRun<'_>, downtime: &Downtime) -> Option<Incident> {
     incident.duration = aftermath(run, downtime, last)
         .filter(|_| severity == Severity::Outage)
         .or_else(|| duration(run, last));
-    incident.causes.extend(later_cause(run, downtime, last).filter(|_| severity == Severity::Outage));
+    incident.causes.extend(if severity == Severity::Outage {
+        later_cause(run, downtime, last)
+    } else {
+        None
+    });
     incident.details.extend(spread(run, downtime));
     incident.details.extend(final_heal(run, &incident));
     Some(incident)

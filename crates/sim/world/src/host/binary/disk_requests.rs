@@ -116,7 +116,7 @@ impl DiskRequests {
         // A write may have failed, and the file may have been removed.
         self.aof_syncs.retain(&|file| self.files.is_dirty(file, &cx.machine.disk));
         let is_held_up = self.pending.values().any(|(task, _)| *task == Task::BackgroundThread);
-        let limit = aof_syncs::limit_of(settings).filter(|_| !is_held_up);
+        let limit = if is_held_up { None } else { aof_syncs::limit_of(settings) };
         let overdue = self.aof_syncs.take_overdue(cx.now(), limit);
         cx.io.binaries.count_missed_fsyncs(overdue);
     }

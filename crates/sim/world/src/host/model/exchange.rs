@@ -47,7 +47,13 @@ impl ModelProcess {
             open.and_then(|(host, port)| Some(SocketAddr::new(cx.io.registry.ip_of_name(&host)?, port?)));
         let conn = match address {
             Some(address) => cx.connect(address, SocketUse::Target(target)),
-            None => self.sockets.targets.get(&target).copied().filter(|_| reuses_connection),
+            None => {
+                if reuses_connection {
+                    self.sockets.targets.get(&target).copied()
+                } else {
+                    None
+                }
+            }
         };
         if let Some(conn) = conn {
             self.sockets.targets.insert(target, conn);

@@ -104,7 +104,7 @@ impl Io {
                 && (schedule.now() < connection.held_until || waiters.holds_requests_of(sender.host())))
         {
             let transaction = connection.conversation.transaction();
-            let queued = transaction.filter(|_| command.is(0, "EXEC"));
+            let queued = if command.is(0, "EXEC") { transaction } else { None };
             let number = sent.number;
             let request = (command, queued.unwrap_or_default());
             let is_only_queued = transaction.is_some() && queued.is_none();

@@ -104,7 +104,7 @@ impl Inbox {
 impl UnixSocket {
     /// FIONREAD.
     pub(in crate::linux::kernel) fn unread_bytes(&self) -> usize {
-        let datagram = self.inbox.packets.front().filter(|_| self.kind == Kind::Datagram);
+        let datagram = if self.kind == Kind::Datagram { self.inbox.packets.front() } else { None };
         datagram.map_or(self.inbox.bytes, |packet| packet.bytes.len())
     }
 }

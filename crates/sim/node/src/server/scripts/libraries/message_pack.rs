@@ -32,7 +32,7 @@ pub(super) fn library(lua: &Lua, version: Model) -> Result<Table> {
         let limit = truncate(given.number(2)?);
         let offset = if given.has(3) { truncate(given.number(3)?) } else { 0 };
         // With two zeros it behaves like `unpack`, and returns no offset.
-        unpack(given, Some(limit).filter(|_| (limit, offset) != (0, 0)), offset)
+        unpack(given, if (limit, offset) != (0, 0) { Some(limit) } else { None }, offset)
     })?;
     let copyright = match version.has(Change::TextsSayValkey) {
         false => "Copyright (C) 2012, Salvatore Sanfilippo",
