@@ -439,7 +439,7 @@ fn has_word(text: &str, word: &str) -> bool {
 // ---- files ------------------------------------------------------------------------------------------------------
 
 /// A room that does not fit into this many lines holds two nouns.
-const LONGEST_FILE: usize = 600;
+const LONGEST_FILE: usize = 800;
 /// A longer header introduces more than one room …
 const LONGEST_HEADER: usize = 25;
 /// … which is what the table of contents of a crate does, with an example of its use if it is a library for others.

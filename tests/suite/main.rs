@@ -109,6 +109,7 @@ mod repository;
 mod requests;
 mod scenarios;
 mod slot_migrations;
+mod style;
 mod transaction_walk;
 mod transcripts;
 mod tutorial;
