@@ -37,6 +37,7 @@
 //! | `transcripts` | does one node do, packet by packet, what its stories in `tests/transcripts` tell? |
 //! | `versions`, `versions_replay` | do nodes of later versions do, and answer, what these do? |
 //! | `releases` | do small scenarios print with each version what they printed with the real releases? |
+//! | `style` | do the forms of code that we avoid become fewer? |
 //! | `long` | the same questions a thousand times |
 //! | `recorded_state` | does a cluster go on from what its nodes said of it? |
 //! | `repository`, `committed`, `outline`, `recorded`, `bench` | helpers: the tree, its scenarios, their runs in brief, its transcripts, nodes without a world |

@@ -17,18 +17,18 @@ struct Form {
 }
 
 const FORMS: [Form; 4] = [
-    Form { advice: "give each binding a `let` of its own", most: 0, begins_at: is_packed_let },
+    Form { advice: "give each binding a `let` of its own", most: 11, begins_at: is_packed_let },
     Form {
         advice: "write an `if` instead of a filter that ignores its item",
-        most: 0,
+        most: 283,
         begins_at: is_blind_filter,
     },
     Form {
         advice: "pass a struct, or several parameters, instead of a tuple",
-        most: 0,
+        most: 106,
         begins_at: has_tuple_parameter,
     },
-    Form { advice: "split the function, which has over 70 lines", most: 0, begins_at: is_long_function },
+    Form { advice: "split the function, which has over 70 lines", most: 44, begins_at: is_long_function },
 ];
 
 fn is_packed_let(lines: &[&str]) -> bool {

@@ -20,7 +20,7 @@ pub(crate) fn lines(found: &Consistency, names: &Names, digits: usize, all: bool
     let mut lines = vec![overview(found, keys)];
     for (noun, meaning, measure) in measures(found) {
         let Some(first) = measure.first.as_ref() else { continue };
-        if measure.count <= 0 {
+        if measure.count == 0 {
             continue;
         }
         let count = format!("{} ({meaning})", counted_with_commas(measure.count, noun));

@@ -209,7 +209,7 @@ fn write(shortcut: &mut Shortcut, length: u32) -> Option<i64> {
 /// The arguments must be valid for `read`.
 unsafe fn read(mailbox: &mut Mailbox, &[descriptor, buffer, wanted, ..]: &[u64; 6]) -> Option<i64> {
     let shortcut = shortcut(mailbox, descriptor)?;
-    if wanted <= 0 {
+    if wanted == 0 {
         return None;
     }
     if shortcut.read_length == 0 && shortcut.flags & Shortcut::THEN_END != 0 {

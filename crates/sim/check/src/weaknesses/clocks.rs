@@ -61,7 +61,7 @@ pub(super) fn lost_time(scene: Scene<'_>, place: Place, since_ns: u64) -> Option
     }
     lost_ns = lost_ns.saturating_add(caught_up_ns.saturating_sub(counted_ns));
     let (cause, _) = felt.into_iter().min_by_key(|(_, by_ns)| *by_ns)?;
-    if lost_ns <= 0 {
+    if lost_ns == 0 {
         return None;
     }
     Some(Mark::of(cause).sized(lost_ns))

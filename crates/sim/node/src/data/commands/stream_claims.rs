@@ -191,13 +191,11 @@ pub(crate) fn xautoclaim(cx: &mut KeyContext<'_>, command: &Command) -> ReplyRes
         let pending: Vec<(EntryId, PendingEntry)> =
             pending.take(most.saturating_mul(ATTEMPTS).saturating_add(1)).collect();
         let mut left = most;
-        let mut looked_at = 0;
-        for (id, before) in &pending {
+        for (looked_at, (id, before)) in pending.iter().enumerate() {
             if left == 0 || looked_at == most.saturating_mul(ATTEMPTS) {
                 next = *id;
                 break;
             }
-            looked_at += 1;
             let Some(entry) = stream.get(*id).map(entry_reply) else {
                 stream.acknowledge(group, *id);
                 told.push(xclaim_for_delivery(key, group, *id, before, last_id));

@@ -94,7 +94,7 @@ pub(super) fn stale_reads(run: RecordedRun<'_>) -> Option<Incident> {
     let count = run.clients.stale_reads;
     let stalest_ns = run.clients.stalest_ns;
     let reader = values(run)?.clients.iter().position(|it| it.reads_from_replicas)?;
-    if count <= 0 {
+    if count == 0 {
         return None;
     }
     let text =

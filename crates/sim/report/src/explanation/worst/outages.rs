@@ -295,7 +295,7 @@ fn spread(run: RecordedRun<'_>, downtime: &Downtime) -> Option<String> {
         shard.cause == DownCause::ClusterDown && shard.cause != downtime.shards[0].cause
     };
     let shard = downtime.shards.iter().find(follows)?;
-    if downtime.all_slots_ns <= 0 {
+    if downtime.all_slots_ns == 0 {
         return None;
     }
     let master = shard.master?;
