@@ -133,16 +133,17 @@ impl LostData {
 
     /// The line of the summary.
     pub(crate) fn headline(&self, state: &ClusterState) -> String {
-        let more = match self.findings.len() - 1 {
+        let more = match self.findings[1..].iter().filter(|it| it.verdict >= Verdict::Possibly).count() {
             0 => String::new(),
-            count => format!(". {} {} below", counted(count, "more finding"), agreeing(count, "is", "are")),
+            count => format!(". {} {} below", counted(count, "more sign"), agreeing(count, "is", "are")),
         };
         sentence(state, &self.findings[0]) + &more
     }
 
-    /// The findings that the summary has no room for.
-    pub(crate) fn further_findings(&self, state: &ClusterState) -> Vec<String> {
-        self.findings[1..].iter().map(|finding| sentence(state, finding)).collect()
+    /// The findings that the summary has no room for: the signs of a loss, or else all others.
+    pub(crate) fn further_findings(&self, state: &ClusterState, are_signs: bool) -> Vec<String> {
+        let further = self.findings[1..].iter().filter(|it| (it.verdict >= Verdict::Possibly) == are_signs);
+        further.map(|finding| sentence(state, finding)).collect()
     }
 
     /// The fault that has lost data, or may have.

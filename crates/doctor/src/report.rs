@@ -101,14 +101,17 @@ impl Answer {
         }
         // Remedies come before a repair, whose steps may need the same nodes.
         let title = if has_work { "what helps first (not simulated)" } else { UNTESTED };
+        let lost = state.lost_data();
         let mut sections = vec![
             Section::list(Topic::Input, "about the input", state.notes()),
+            what_is_wrong(state, &wrong),
+            Section::list(Topic::LostData, "more signs of lost data", &lost.further_findings(state, true)),
             Section::list(
                 Topic::LostData,
-                "more about lost data",
-                &state.lost_data().further_findings(state),
-            ),
-            what_is_wrong(state, &wrong),
+                "other checks for lost data",
+                &lost.further_findings(state, false),
+            )
+            .into_detail("other checks for lost data"),
             warning_list,
             Section::instructions(Topic::Remedies, title, remedies.into_iter().flatten().collect()),
         ];
