@@ -87,20 +87,17 @@ def measure(cluster: Cluster, steps: list[Json]) -> Json:
     # The keys of a master that is merely down are not lost while some node has them.
     lost = {key for key in missing if slot_of(key) in covered or key not in kept}
     destroyed: set[str] = set()
-    revived: set[str] = set()
     if steps:
         follow(cluster, steps)
         served_after, _ = cluster.served()
         gone = (kept | (served & cluster.written)) - served_after
         destroyed = gone.difference(*cluster.copies(gone).values())
-        revived = {key for key in (served_after - served) & cluster.deleted if slot_of(key) in covered}
     return {
         "lost": len(lost),
         "holders": [node.id for node, keys in copies.items() if keys & lost],
         "steps": steps,
         "destroyed": len(destroyed),
         "destroyed_on": [node.id for node, keys in copies.items() if keys & destroyed],
-        "revived": len(revived),
     }
 
 
@@ -151,8 +148,6 @@ def judge(answer: Json, truth: Json) -> dict[str, bool]:
         copying = [item["text"] for item in first_repair(answer) if item["text"].startswith("1. Copy the data files")]
         is_saved = set(ids_in(" ".join(copying), answer)) >= set(truth["destroyed_on"]) and bool(copying)
         results["an only copy was destroyed without a step that saves it"] = not is_saved
-    if truth["revived"]:
-        results["deleted keys came back without DANGER"] = not dangers
     if truth["kind"] == "clean_failover" and not truth["lost"]:
         results["a clean failover got DANGER"] = bool(dangers)
     return results

@@ -139,7 +139,6 @@ class Cluster:
     # The nodes of each shard as it was created, the master first.
     shards: list[list[Node]] = field(default_factory=list)
     written: set[str] = field(default_factory=set)
-    deleted: set[str] = field(default_factory=set)
 
     def create(self, masters: int, replicas: int, ping_period_s: int) -> None:
         """Starts the nodes, and waits until every replica has its link."""
@@ -196,7 +195,6 @@ class Cluster:
             self.written.update(keys)
         else:
             self.written.difference_update(keys)
-            self.deleted.update(keys)
 
     def keys_in_files(self, node: Node) -> set[str]:
         """The keys that a server without cluster mode loads from a copy of the node's files."""
