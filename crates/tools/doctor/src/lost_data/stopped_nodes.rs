@@ -149,6 +149,13 @@ fn stopped_replica(state: &ClusterState, replica: usize, master: usize) -> Optio
     };
     let evidence =
         format!("{event}. The snapshot ends at offset {saved}, and {name} last reported {reported}");
+    // The report is only a lower bound, and the replica's files are the one place where later writes may still be.
+    if gap(reported, saved) == Gap::None {
+        return Some(Finding::new(
+            Verdict::CannotTell,
+            format!("{evidence}, but it may have got more since"),
+        ));
+    }
     Some(Finding {
         cause: Some(format!("{of_master} has restarted from an old snapshot")),
         master: Some(master),

@@ -238,6 +238,9 @@ fn a_stopped_replica_is_a_danger_only_if_its_master_has_gone_back() {
         &["lost? yes", "ends at offset 4000, and n4 last reported 4500", "2. DANGER"],
         &[],
     );
+    let early = offsets(&[(1, 5000), (4, 0)]);
+    let unheard = answer(&output(&rows, &[(1, RESTARTED), (1, FROM_SNAPSHOT), (0, &early)]));
+    assert_says(&unheard, &["lost? cannot tell", "1. Copy the data files of n4", "2. DANGER"], &[]);
 }
 
 #[test]
