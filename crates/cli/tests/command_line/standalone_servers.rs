@@ -101,7 +101,7 @@ fn a_client_of_the_wrong_kind_is_told_its_options() {
     for (arguments, application, advice) in [
         ("test --port 6379", "counts 6380", "a server without cluster mode (--standalone"),
         ("test --standalone", "asks_for_slots 6379", "it seems to need a cluster"),
-        ("test --standalone --port 7000", "counts 6379", "its requests to the standalone e1 do not count"),
+        ("test --standalone --port 7000", "counts 6379", "any requests to the standalone e1 do not count"),
         ("test --standalone --port 6377", "counts 6379", "because n3 has it"),
         ("test --standalone compose.yml", "counts 6379", "because cache has it"),
         ("test --standalone --port 7000 --real-time", "counts 6379", "but not both"),
@@ -156,4 +156,34 @@ fn bitnamis_image_serves_alone_unless_it_is_a_replica() {
     let folder = workplace_with("standalone-bitnami", &[&replica, &master]);
     let run = bash(&folder, &format!("rcsim run compose.yml -- {PLAIN} stores 6380"), 0);
     assert_says(&run, &["1 standalone server", "the service copy, a server without a cluster"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_tmpfs_keeps_no_data_and_a_high_port_is_no_fault() {
+    let service = "cache: { image: 'redis:7', command: redis-server --appendonly yes --port 63790, tmpfs: [/data], \
+                   ports: ['6380:63790'] }";
+    let folder = workplace_with("standalone-tmpfs", &[service]);
+    let searched = bash(&folder, &format!("rcsim test --format json compose.yml -- {PLAIN} stores 6380"), 5);
+    assert_eq!(outcomes(&object(&searched), "node-restarts"), ["passed", "depends"]);
+    assert!(!searched.stderr.contains("warning"), "{searched:?}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_server_that_cannot_be_simulated_or_was_meant_for_a_cluster_is_named_with_its_reason() {
+    let plain = "plain: { image: 'redis:7', ports: ['6380:6379'] }";
+    let mistyped = "odd: { image: 'redis:7', command: redis-server --maxmemroy 1mb }";
+    let creator = "init: { image: 'redis:7', command: redis-cli --cluster create plain:6379 --cluster-yes }";
+    for (services, code, message) in [
+        (&[mistyped][..], 2, "maxmemroy"),
+        (&[mistyped, plain], 0, "the server of odd is left out:"),
+        (&[plain, creator], 2, "set cluster-enabled yes"),
+    ] {
+        let folder = workplace_with("standalone-left-out", services);
+        assert_says(
+            &bash(&folder, &format!("rcsim run compose.yml -- {PLAIN} stores 6380"), code),
+            &[message],
+        );
+    }
 }

@@ -113,6 +113,11 @@ pub(crate) fn ports(pairs: &[(String, String)]) -> [u16; 2] {
 
 /// The reason why a server with these settings cannot listen.
 pub(crate) fn port_conflict(pairs: &[(String, String)]) -> Option<&'static str> {
+    let mode = pairs.iter().rfind(|(name, _)| name == "cluster-enabled");
+    // Without cluster mode there is no bus port.
+    if mode.is_some_and(|(_, value)| value == "no") {
+        return None;
+    }
     pairs.iter().any(|(name, _)| name.ends_with("port")).then(|| applied(pairs).port_conflict())?
 }
 

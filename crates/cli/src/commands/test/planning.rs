@@ -127,13 +127,13 @@ fn advice(session: &Session<'_>, calm: &Observed) -> String {
                 .to_owned()
         }
         Some(SetupProblem::NoCluster) => {
-            "it sent a CLUSTER command to a standalone server, so it seems to need a cluster; leave out --standalone, \
-             or add --port for a cluster beside that server"
+            "it sent a CLUSTER command to a standalone server, so it seems to need a cluster; leave out --standalone \
+             or add --port to it, or in a Compose file, set cluster-enabled yes or choose the cluster's --profile"
                 .to_owned()
         }
         Some(SetupProblem::NothingServed) if calm.ending == Ending::Passed && !beside.is_empty() => format!(
-            "its requests to the standalone {} do not count; to try faults there, use --standalone without --port or \
-             a file",
+            "any requests to the standalone {} do not count, and to try faults there you need --standalone without \
+             --port or a file; {nodes}",
             beside.join(", ")
         ),
         _ if session.venue.lacks_services() => format!("{nodes}; {ONLY_NODES}"),

@@ -130,7 +130,11 @@ fn base_name(path: &str) -> &str {
 /// Whether a service is a node. If none is, the reason is reported.
 fn has_nodes(project: &Project<'_>, import: &mut Import<'_>) -> bool {
     if project.nodes.is_empty() && import.held_errors.is_empty() {
-        no_nodes(project, import);
+        let errors = std::mem::take(&mut import.standalone_errors);
+        if errors.is_empty() {
+            no_nodes(project, import);
+        }
+        errors.into_iter().for_each(|error| import.diagnostics.put_back(error));
     }
     !project.nodes.is_empty()
 }
@@ -173,6 +177,7 @@ fn no_nodes(project: &Project<'_>, import: &mut Import<'_>) {
             Some(profile) => {
                 error.help(format!("services with a profile are not started: try --profile {profile}"))
             }
+            None if project.has_standalone_servers => error.help("set cluster-enabled yes"),
             None => error.help("set cluster-enabled yes, or test a program against it with `rcsim test`"),
         };
     }

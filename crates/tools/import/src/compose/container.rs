@@ -116,6 +116,7 @@ pub(super) fn project<'f>(file: &'f File, import: &mut Import<'_>) -> Option<Pro
         has_standalone_servers: import.has_standalone_servers,
     };
     project.configure(&mut names, import);
+    project.switch_off_saving_to_memory(import);
     Some(project)
 }
 
@@ -341,7 +342,15 @@ fn configure_server(
         unread_mounts: &unread_mounts,
     };
     let configured = configure(at, import);
-    if is_beside && !import.diagnostics.take_all().is_empty() {
+    let errors = if is_beside { import.diagnostics.take_all() } else { Vec::new() };
+    if let Some(first) = errors.first()
+        && import.has_standalone_servers
+    {
+        import.note(format!("the server of {} is left out: {}", container.service.name, first.message));
+        import.standalone_errors.extend(errors);
+        return None;
+    }
+    if !errors.is_empty() {
         let what = format!(
             "the server of {}, which is no node and whose settings are not simulated",
             container.service.name

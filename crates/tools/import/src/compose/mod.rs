@@ -304,6 +304,8 @@ struct Import<'s> {
     idle_profiles: Vec<String>,
     creates: bool,
     has_standalone_servers: bool,
+    /// Why standalone servers are left out. These errors count only if no other server remains.
+    standalone_errors: Vec<Diagnostic>,
     /// A service of the chosen cluster.
     cluster: Option<String>,
     /// The services that were passed over although they may hold a node.
@@ -343,6 +345,7 @@ impl<'s> Import<'s> {
             idle_profiles: Vec::new(),
             creates: options.create,
             has_standalone_servers: options.has_standalone_servers,
+            standalone_errors: Vec::new(),
             cluster: options.cluster.clone(),
             possible_nodes: Vec::new(),
             guesses: Vec::new(),

@@ -40,6 +40,8 @@ enum Mounted {
     Volume(String),
     /// A text of the compose file.
     Text(String),
+    /// A tmpfs, which is empty again whenever the container starts.
+    Memory,
     /// Not persistent.
     Lost,
 }
@@ -77,7 +79,7 @@ pub(super) fn read(service: &TreeNode, declared: &Declared, import: &mut Import<
     if let Some(node) = service.get("tmpfs") {
         let paths = plain(node).into_iter().chain(node.elements().iter().filter_map(plain));
         mounts.extend(
-            paths.map(|path| mount(node.place, path.split(':').next().unwrap_or_default(), Mounted::Lost)),
+            paths.map(|path| mount(node.place, path.split(':').next().unwrap_or_default(), Mounted::Memory)),
         );
     }
     for kind in ["configs", "secrets"] {
@@ -166,7 +168,8 @@ fn long(node: &TreeNode, import: &mut Import<'_>) -> Option<Mount> {
                 None => Mounted::Volume(source),
             }
         }
-        (Some("volume" | "tmpfs"), None) | (Some("image"), _) => Mounted::Lost,
+        (Some("tmpfs"), None) => Mounted::Memory,
+        (Some("volume"), None) | (Some("image"), _) => Mounted::Lost,
         _ => {
             let message = "a volume has the type volume, bind (with a source) or tmpfs";
             import.error(code::NOT_COMPOSE, node.place, message);
@@ -205,8 +208,13 @@ pub(super) fn kept<'m>(mounts: &'m [Mount], path: &str) -> Option<(&'m str, Text
     let nearest = nearest(mounts, &resolve(path, &|_| None)?)?;
     match &nearest.what {
         Mounted::Host(name) | Mounted::Volume(name) => Some((name, nearest.place)),
-        Mounted::Lost | Mounted::Text(_) | Mounted::Copied(_) => None,
+        Mounted::Memory | Mounted::Lost | Mounted::Text(_) | Mounted::Copied(_) => None,
     }
+}
+
+/// Whether this path is on a tmpfs.
+pub(super) fn is_in_memory(mounts: &[Mount], path: &str) -> bool {
+    nearest(mounts, path).is_some_and(|mount| mount.what == Mounted::Memory)
 }
 
 /// The folder beside the compose file that is mounted at or above this path.
@@ -258,7 +266,7 @@ fn locate(mounts: &[Mount], path: &str, surroundings: &dyn Surroundings) -> Opti
                 Some(MountedFile::Host(format!("{}{rest}", source.trim_end_matches('/')), rest.is_empty()))
             }
             Mounted::Text(text) => rest.is_empty().then(|| MountedFile::Text(text.clone())),
-            Mounted::Volume(_) | Mounted::Lost => None,
+            Mounted::Volume(_) | Mounted::Memory | Mounted::Lost => None,
         }
     };
     // A new volume starts with the files that the image has there.

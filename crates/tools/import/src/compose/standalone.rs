@@ -1,7 +1,8 @@
 //! The servers without cluster mode that a user's program gets, beside the cluster or in place of one.
 
-use super::Import;
-use super::container::{ContainerServer, Project};
+use super::container::{Container, ContainerServer, Project};
+use super::startup::data_folder;
+use super::{Import, mounts};
 
 impl Project<'_> {
     /// Whether the file is about standalone servers: it has one, and nothing suggests that a cluster was meant.
@@ -9,6 +10,7 @@ impl Project<'_> {
         self.nodes.is_empty()
             && import.possible_nodes.is_empty()
             && import.held_errors.is_empty()
+            && !self.containers.iter().flat_map(Container::calls).any(|call| call.forms_a_cluster())
             && self.others.iter().any(|other| self.is_simulated(other))
             && self.others.iter().all(|other| other.configured.missing.is_none())
     }
@@ -21,6 +23,23 @@ impl Project<'_> {
     /// The nodes, and then the standalone servers.
     pub(super) fn simulated_servers(&self) -> impl Iterator<Item = &ContainerServer> {
         self.nodes.iter().chain(self.others.iter().filter(|other| self.is_simulated(other)))
+    }
+
+    /// A server's container ends with it, and so does a tmpfs. So its restart finds nothing of what it has saved there.
+    pub(super) fn switch_off_saving_to_memory(&mut self, import: &mut Import<'_>) {
+        if !self.has_standalone_servers {
+            return;
+        }
+        for server in &mut self.others {
+            if mounts::is_in_memory(&self.containers[server.container].start.mounts, &data_folder(server)) {
+                server.configured.settings.save.clear();
+                server.configured.settings.appendonly = false;
+                import.note(format!(
+                    "{} has its data on a tmpfs, so it is simulated without saving them",
+                    server.name
+                ));
+            }
+        }
     }
 
     /// Notes the scripts of a file without a cluster, which are not run.
