@@ -46,14 +46,15 @@ const TABLES: [Table; 8] = [
 ];
 
 /// The lesson that teaches each word of the lessons' glossary.
-const LESSONS: [(u32, &[&str]); 8] = [
+const LESSONS: [(u32, &[&str]); 9] = [
     (1, &["slot", "hash tag", "master", "MOVED", "CROSSSLOT"]),
     (2, &["gossip"]),
     (3, &["PFAIL", "node timeout"]),
     (4, &["FAIL", "majority"]),
-    (5, &["election", "promotion", "rank", "offset", "replica"]),
+    (5, &["election", "promotion", "rank", "replica"]),
     (6, &["minority", "CLUSTERDOWN"]),
     (8, &["epoch", "config epoch"]),
+    (9, &["offset"]),
     (10, &["ASK", "TRYAGAIN"]),
 ];
 

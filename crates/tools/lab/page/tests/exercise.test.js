@@ -28,7 +28,7 @@ async function saved(page) {
 /** @param {Page} page @param {string} input @param {string} text */
 const upload = (page, input, text) => page.locator(input).setInputFiles({ name: "a.json", mimeType: "application/json", buffer: Buffer.from(text) });
 /** @param {string} name */
-const pathOf = (name) => fileURLToPath(new URL(`../../../../tests/compatibility/0.5/class/${name}`, import.meta.url));
+const pathOf = (name) => fileURLToPath(new URL(`../../../../../tests/compatibility/0.5/class/${name}`, import.meta.url));
 /** @param {string} name */
 const stored = (name) => readFileSync(pathOf(name), "utf8");
 
