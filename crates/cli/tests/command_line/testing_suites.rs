@@ -209,7 +209,7 @@ fn a_search_goes_no_further_than_the_unfinished_one_whose_findings_it_accepts() 
     let again = bash(&folder, &format!("rcsim test --expect known.txt --fail-on any -- {SHOP} counts"), 0);
     assert_says(&again, &[&format!("it made only {runs} of"), "stopped at the `limit`"]);
     for further in ["--fail-on any --budget 11min", ""] {
-        let report = search(&folder, &format!("--expect known.txt {further}"), "counts", 5);
+        let report = search(&folder, &format!("--expect known.txt {further}"), "counts", 0);
         assert_eq!(report["runs_made"], report["runs_due"], "{further}");
     }
 }
