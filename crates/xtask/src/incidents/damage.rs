@@ -181,6 +181,10 @@ impl Patient {
     fn take_over(&mut self, node: &str) {
         let master = self.cluster.nodes().into_iter().find(|it| it.name == node).and_then(|it| it.master);
         let Some(master) = master else { return };
+        // The replica may still follow an identity that its master has lost, and that one takes no writes.
+        if !self.nodes.contains(&master) {
+            return;
+        }
         self.act(json!({ "partition": [node, "*"] }));
         self.ask(node, "CLUSTER FAILOVER TAKEOVER");
         self.write_late_keys(&master);
