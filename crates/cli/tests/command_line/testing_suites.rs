@@ -199,7 +199,8 @@ fn a_command_that_fails_beside_a_compose_file_is_told_that_only_redis_runs() {
 #[ignore = "slow"]
 fn a_search_goes_no_further_than_the_unfinished_one_whose_findings_it_accepts() {
     let folder = workplace("suite-limit");
-    search(&folder, "--out first", "counts", 1);
+    // Results are stored in the order in which their runs end, and the two that are kept must include a finding.
+    search(&folder, "--jobs 1 --out first", "counts", 1);
     bash(&folder, "mkdir cut; cp first/*.json* cut; head -n 3 first/test-runs.jsonl >cut/test-runs.jsonl", 0);
     let cut = search(&folder, "--resume cut --budget 0s --write-expected known.txt", "counts", 1);
     let runs = cut["runs_made"].as_u64().unwrap();
