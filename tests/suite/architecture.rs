@@ -33,7 +33,7 @@ const HOUSE: &[Arrows] = &[
     arrows(
         "formats",
         &["protocol", "observe"],
-        &["anstream", "crc", "indexmap", "memchr", "rustc_apfloat", "serde_json", "thiserror"],
+        &["crc", "indexmap", "rustc_apfloat", "thiserror"],
     ),
     arrows(
         "node",
@@ -84,13 +84,17 @@ const HOUSE: &[Arrows] = &[
         &["litemap", "petgraph", "sha1_smol"],
     ),
     arrows("check", &["protocol", "observe"], &["fixedbitset", "indexmap", "litemap", "petgraph"]),
-    arrows("report", &["protocol", "observe"], &["litemap", "petgraph", "serde_json", "textwrap"]),
+    arrows("report", &["protocol", "observe"], &["litemap", "serde_json", "textwrap"]),
+    arrows("explain", &["protocol", "observe", "report"], &["litemap", "petgraph", "serde_json"]),
     arrows("runner", &["engine", "protocol", "observe", "world", "check", "scenario"], &["litemap"]),
     arrows("app-test", &["protocol", "observe", "node", "scenario", "report"], &["serde_json"]),
     arrows("election", &["protocol", "observe", "node"], &["xxhash-rust"]),
     arrows(
         "explore",
-        &["process-api", "election", "engine", "protocol", "observe", "scenario", "report", "runner", "app-test"],
+        &[
+            "process-api", "election", "engine", "protocol", "observe", "scenario", "report", "explain", "runner",
+            "app-test",
+        ],
         &["serde_json", "thiserror"],
     ),
     arrows(
@@ -111,10 +115,14 @@ const HOUSE: &[Arrows] = &[
         &["protocol", "observe", "scenario", "report", "rcsim"],
         &["anstream", "litemap", "petgraph", "serde_json", "textwrap", "thiserror"],
     ),
-    arrows("logs", &["protocol", "observe", "formats", "scenario", "report"], &["litemap", "serde_json"]),
+    arrows(
+        "logs",
+        &["protocol", "observe", "formats", "scenario", "report"],
+        &["anstream", "litemap", "memchr", "serde_json", "thiserror"],
+    ),
     arrows(
         "gateway",
-        &["protocol", "observe", "scenario", "report", "runner", "rcsim"],
+        &["protocol", "observe", "scenario", "report", "explain", "runner", "rcsim"],
         &["mio", "serde_json", "socket2", "thiserror"],
     ),
     arrows(
@@ -125,7 +133,7 @@ const HOUSE: &[Arrows] = &[
     arrows("trace", &["protocol", "observe", "report"], &["etherparse", "pcap-file", "prost", "serde_json"]),
     arrows(
         "lab",
-        &["protocol", "observe", "scenario", "report", "runner", "doctor"],
+        &["protocol", "observe", "scenario", "report", "explain", "runner", "doctor"],
         &["base64", "flate2", "serde_json"],
     ),
     arrows("lab-wasm", &["lab"], &[]),
@@ -136,6 +144,7 @@ const HOUSE: &[Arrows] = &[
             "observe",
             "scenario",
             "report",
+            "explain",
             "runner",
             "explore",
             "rcsim",
@@ -285,6 +294,22 @@ fn users_of_the_library_alone_compile_no_tokio() {
     assert_eq!(Vec::from_iter(users.map(|row| row.name)), ["tokio"]);
 }
 
+/// Whoever only writes tests with the library should wait for nothing but the simulator to compile.
+#[test]
+fn the_plain_library_uses_only_the_simulator_and_few_packages() {
+    const MOST_PACKAGES: usize = 92;
+    let platform = "x86_64-unknown-linux-gnu";
+    let packages = cargo_tree(&["--package", "rcsim", "--edges", "normal,build", "--target", platform]);
+    for package in &packages {
+        let name = package.split(' ').next().unwrap_or_default();
+        if let Some(ours) = name.strip_prefix("rcsim-") {
+            assert_eq!(folder_of(ours), format!("crates/sim/{ours}"));
+        }
+    }
+    assert!(packages.iter().any(|package| package.starts_with("rcsim-node ")), "{packages:#?}");
+    assert!(packages.len() <= MOST_PACKAGES, "{} packages: {packages:#?}", packages.len());
+}
+
 #[test]
 fn arrows_point_down_only() {
     for (index, row) in HOUSE.iter().enumerate() {
@@ -335,12 +360,18 @@ fn every_crate_takes_the_lints_of_the_workspace() {
 /// Every crate that a crate comes to use when it is built, itself included.
 fn built_with(name: &str) -> BTreeSet<String> {
     let package = format!("rcsim-{name}");
-    let arguments = ["tree", "--offline", "--edges", "normal", "--prefix", "none", "--package", &package];
-    let output = Command::new(env!("CARGO")).args(arguments).current_dir(root()).output();
-    let output = output.expect("cargo tree runs");
+    let packages = cargo_tree(&["--package", &package, "--edges", "normal", "--all-features"]);
+    packages.iter().filter_map(|line| line.split(' ').next()).map(str::to_owned).collect()
+}
+
+/// The packages that `cargo tree` lists, each with its version.
+fn cargo_tree(arguments: &[&str]) -> BTreeSet<String> {
+    let mut cargo = Command::new(env!("CARGO"));
+    cargo.args(["tree", "--offline", "--color", "never", "--prefix", "none"]).args(arguments);
+    let output = cargo.current_dir(root()).output().expect("cargo tree runs");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     let lines = String::from_utf8(output.stdout).expect("names are text");
-    lines.lines().filter_map(|line| line.split(' ').next()).map(str::to_owned).collect()
+    lines.lines().map(|line| line.trim_end_matches(" (*)").to_owned()).collect()
 }
 
 #[test]

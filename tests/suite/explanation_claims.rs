@@ -8,10 +8,10 @@ mod truth;
 
 use std::collections::BTreeSet;
 
+use rcsim_explain::{Explanation, ExplanationRequest, NodeStates, RecordedRun};
 use rcsim_observe::{Event, Observer, Place, Process, Record, Summary, WorldView};
 use rcsim_protocol::Version;
 use rcsim_report::verdict::Membership;
-use rcsim_report::{Explanation, ExplanationRequest, NodeStates, RecordedRun};
 use rcsim_runner::{Keep, Options};
 
 use crate::committed::{on_threads, parse};

@@ -3,8 +3,9 @@
 use std::collections::BTreeSet;
 use std::fmt::Write;
 
+use rcsim_explain::{Explanation, ExplanationRequest};
 use rcsim_observe::{Event, Finding, Place, Summary};
-use rcsim_report::{Explanation, ExplanationRequest, Plain};
+use rcsim_report::Plain;
 use rcsim_runner::{Keep, Options};
 
 use crate::committed::{Committed, RUNS, SCENARIOS, on_threads, parse};

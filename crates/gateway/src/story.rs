@@ -1,13 +1,14 @@
 //! What has happened in the cluster since its start, for a client that asks.
 
 use rcsim::Simulation;
+use rcsim_explain::{Explanation, ExplanationRequest};
 use rcsim_observe::summary::{NodeSummary, ProgramRun};
 use rcsim_observe::{Event, EventKind, Record};
 use rcsim_protocol::{Reply, SharedSort};
 use rcsim_report::escape::in_line;
 use rcsim_report::narration::aligned;
 use rcsim_report::ndjson::event_to_json;
-use rcsim_report::{Explanation, ExplanationRequest, Interest, Plain, StoryLine, Symbol, narrate, sentence};
+use rcsim_report::{Interest, Plain, StoryLine, Symbol, narrate, sentence};
 use rcsim_scenario::State;
 use serde_json::Value;
 

@@ -1,7 +1,8 @@
 //! A finding names what differs, and its explanation claims no cause that it does not know.
 
+use rcsim_explain::{Explanation, ExplanationRequest};
 use rcsim_observe::Summary;
-use rcsim_report::{Explanation, ExplanationRequest, Plain};
+use rcsim_report::Plain;
 use rcsim_runner::{Keep, Options};
 
 use crate::committed::parse;

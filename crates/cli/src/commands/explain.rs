@@ -2,6 +2,7 @@
 
 use std::sync::atomic::Ordering;
 
+use rcsim_explain::{Explanation, ExplanationRequest, RecordedRun};
 use rcsim_explore::coverage::Coverage;
 use rcsim_explore::omission::Omissions;
 use rcsim_explore::shrink::choose;
@@ -11,7 +12,7 @@ use rcsim_observe::{Finding, FindingFacts, Place, Record, Summary};
 use rcsim_report::brief::{SCREEN_LINES, SCREEN_WIDTH};
 use rcsim_report::human::joined;
 use rcsim_report::secrets::{Secrets, mask_json};
-use rcsim_report::{Explanation, ExplanationRequest, Interest, RecordedRun, advice, wrap};
+use rcsim_report::{Interest, advice, wrap};
 use rcsim_runner::{Keep, Options};
 use rcsim_scenario::Scenario;
 

@@ -1,10 +1,11 @@
 //! The default report of `rcsim run`, which names the cause of a failure.
 
+use rcsim_explain::Explanation;
+use rcsim_explain::explanation::NoReruns;
 use rcsim_explore::subject::{Explainer, ObservedRun};
 use rcsim_observe::Summary;
+use rcsim_report::RunInfo;
 use rcsim_report::brief::{Brief, needs_explanation};
-use rcsim_report::explanation::NoReruns;
-use rcsim_report::{Explanation, RunInfo};
 use rcsim_runner::{Options, Servers};
 use rcsim_scenario::Scenario;
 
@@ -40,6 +41,7 @@ impl FinishedRun<'_> {
         if is_indirect {
             explanation = explainer.and_then(Explainer::harm_beside_failure);
         }
+        let explanation = explanation.as_ref().map(Explanation::in_brief);
         let heading = header::heading(scenario, options.seed, about.binaries.is_empty());
         Brief { run: summary, about, heading: &heading, explanation: explanation.as_ref(), is_indirect }
             .text(width, &Ansi)

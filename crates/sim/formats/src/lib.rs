@@ -6,7 +6,7 @@
 //! |---|---|
 //! | [`value`] | the values of keys, with their digests; function libraries |
 //! | [`rdb`], [`listpack`] | snapshots, and the payloads of DUMP |
-//! | [`logs`] | log files, their lines and their messages |
+//! | [`logs`] | the wording of log messages |
 //! | [`numbers`] | integers and floating-point numbers as text |
 
 pub mod listpack;

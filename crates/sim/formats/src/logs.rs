@@ -1,24 +1,4 @@
-//! The logs of redis-server and valkey-server. All work for each line of a log is done here.
-//!
-//! | Module | Contents |
-//! |---|---|
-//! | `lines`, `wrapping`, [`mod@line`], [`time`], [`id`] | the lines of a file, and their heads |
-//! | [`pattern`], [`message`], [`said`], [`notice`] | the wording and the meaning of their messages |
-//! | [`reader`], [`speaker`], `segments`, `nodes` | which lines of a file are of which node |
-//! | [`log`] | the log of one server, reduced to what tells of faults |
+//! The wording of the servers' log messages, which both the reader of logs and the inspector of binaries recognise.
 
-pub mod id;
-pub mod line;
-mod lines;
-pub mod log;
 pub mod message;
-mod nodes;
-pub mod notice;
 pub mod pattern;
-pub mod reader;
-pub mod said;
-mod segments;
-pub mod speaker;
-pub mod time;
-pub mod unique_names;
-mod wrapping;

@@ -20,7 +20,7 @@ mod downtime;
 mod elections;
 mod faults;
 mod json;
-pub(crate) mod link_backlogs;
+pub mod link_backlogs;
 mod lost;
 mod short;
 mod writes;

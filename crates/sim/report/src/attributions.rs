@@ -14,7 +14,7 @@ use crate::sentence::Interest;
 use crate::time::{millis_json, second_digits, stamp};
 
 /// The line under a finding that a known weakness explains: `cause: at T+20.000s, n1 crashes`.
-pub(crate) fn cause_line(run: &Summary, finding: &Finding) -> Option<String> {
+pub fn cause_line(run: &Summary, finding: &Finding) -> Option<String> {
     cause(run, finding).map(|cause| format!("cause: {cause}"))
 }
 
@@ -74,7 +74,7 @@ pub fn attributions_json(run: &Summary) -> Value {
 }
 
 /// An event as a sentence with its time and its node.
-pub(crate) fn in_words(run: &Summary, event: &Record) -> String {
+pub fn in_words(run: &Summary, event: &Record) -> String {
     let lines = narrate(std::slice::from_ref(event), &run.names, &run.faults, Interest::Trace);
     let line = lines.first().expect("every event has its line");
     let why = if line.sentence.why.is_empty() { String::new() } else { format!(": {}", line.sentence.why) };

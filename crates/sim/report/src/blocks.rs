@@ -13,23 +13,25 @@ use crate::time::rounded;
 
 /// Blocks with the same cause.
 #[derive(Clone, Debug)]
-pub(crate) struct BlockGroup {
-    pub(crate) cause: BlockCause,
-    pub(crate) places: Vec<Place>,
+pub struct BlockGroup {
+    /// What the processes waited for.
+    pub cause: BlockCause,
+    /// The nodes that were blocked.
+    pub places: Vec<Place>,
     /// The start of the first block.
-    pub(crate) from_ns: u64,
-    /// The end of the last one.
-    pub(crate) until_ns: u64,
+    pub from_ns: u64,
+    /// The end of the last block.
+    pub until_ns: u64,
     /// The longest single call.
-    pub(crate) longest_ns: u64,
+    pub longest_ns: u64,
     /// The time of all blocks within the period that was asked for.
-    pub(crate) total_ns: u64,
+    pub total_ns: u64,
     calls: u64,
 }
 
 impl BlockGroup {
     /// The blocks of the cause that took the most time at these places in a period, in ns.
-    pub(crate) fn largest(
+    pub fn largest(
         run: &Summary,
         is_meant: &dyn Fn(Place) -> bool,
         period: RangeInclusive<u64>,
@@ -77,7 +79,7 @@ impl BlockGroup {
     }
 
     /// `n1 was blocked for 20s in MIGRATE, waiting for n2`.
-    pub(crate) fn in_words(&self, run: &Summary) -> String {
+    pub fn in_words(&self, run: &Summary) -> String {
         let count = self.places.len();
         let longest = rounded(self.longest_ns);
         let who = if count > 3 { format!("{count} nodes") } else { named(&self.places, &run.names) };

@@ -3,9 +3,11 @@
 //!
 //! | Module | Contents |
 //! |---|---|
+//! | `explained` | what the report needs of an explanation |
 //! | `story` | the events, cut to the room that the rest leaves |
 //! | `findings` | the rows for findings and their cause |
 
+mod explained;
 mod findings;
 mod story;
 
@@ -13,7 +15,6 @@ use rcsim_observe::{Impact, Summary, Verdict};
 
 use crate::answer::{self, AnswerRow, Told};
 use crate::escape::in_line;
-use crate::explanation::{Explanation, Topic};
 use crate::fitted::wrap_all;
 use crate::human::{RunInfo, bus_traffic, joined};
 use crate::paint::{Paint, Plain, Style};
@@ -21,6 +22,7 @@ use crate::secrets::Secrets;
 use crate::time::rounded;
 use crate::verdict::{VerdictText, lost_writes_in_words};
 use crate::{advice, applications, binaries, failed_application, programs};
+pub use explained::{Explained, Topic};
 use story::Excerpt;
 
 /// The size of the screen for which reports are cut. A report says the same at any other width.
@@ -57,7 +59,7 @@ pub struct Brief<'a> {
     /// The first line, with the scenario, the seed and the cluster.
     pub heading: &'a str,
     /// The explanation of its failure or its worst harm, if there is one.
-    pub explanation: Option<&'a Explanation<'a>>,
+    pub explanation: Option<&'a Explained>,
     /// Whether the explanation is about another harm, because the cause of the failure is unknown.
     pub is_indirect: bool,
 }
@@ -99,7 +101,7 @@ impl Brief<'_> {
         let text = VerdictText::of(run);
         let sentence = text.short_sentence(run);
         let mut cause = findings::cause(run, self.explanation);
-        let explained = cause.as_ref().and(self.explanation).and_then(Explanation::topic);
+        let explained = cause.as_ref().and(self.explanation).and_then(|it| it.topic.as_ref());
         if let (true, Some(row), Some(topic)) = (self.is_indirect, &mut cause, explained) {
             row.lines[0].insert_str(0, &format!("not known for the failure itself; of {}: ", topic.words()));
             row.lines.extend(findings::cause_of_lasting_weakness(run));

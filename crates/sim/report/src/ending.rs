@@ -342,7 +342,7 @@ pub(crate) fn slots_or_all(slots: &SlotSet) -> String {
 }
 
 /// `slot 5`, `slots 0-5460`, or `5461 slots` if there are many ranges.
-pub(crate) fn slots_in_words(slots: &SlotSet) -> String {
+pub fn slots_in_words(slots: &SlotSet) -> String {
     match (slots.len(), slots.runs().len()) {
         (1, _) => format!("slot {slots}"),
         (_, 0..=RUNS_NAMED) => format!("slots {slots}"),

@@ -6,7 +6,7 @@ use rcsim_observe::impact::{FailedOperation, OperationFailure};
 use crate::time::{second_digits, stamp};
 
 /// `redis-cli --cluster reshard (cli-1) exited with 1 at T+20.000s`.
-pub(crate) fn in_words(operation: &FailedOperation, run: &Summary) -> String {
+pub fn in_words(operation: &FailedOperation, run: &Summary) -> String {
     let at = stamp(operation.at_ns, second_digits(run));
     let on = operation.node.as_ref().map(|node| format!(" on {node}")).unwrap_or_default();
     let entry = operation.entry.as_ref().map(|id| format!(" ({id})")).unwrap_or_default();

@@ -70,7 +70,7 @@ fn of_request_fault(ledger: &FaultLedger, kind: ActionKind, targets: &[String]) 
 }
 
 /// Why a fault in several steps has given up. The released ledger has no field for that.
-pub(crate) fn obstacle(ledger: &FaultLedger) -> Option<&str> {
+pub fn obstacle(ledger: &FaultLedger) -> Option<&str> {
     ledger.action_kind().filter(|it| it.needs_request() || *it == ActionKind::Failover)?;
     ledger.says.as_deref()?.split_once("(given up: ")?.1.strip_suffix(')')
 }
@@ -109,7 +109,7 @@ fn reason(ledger: &FaultLedger, kind: ActionKind) -> String {
 }
 
 /// The beginning of a command line. The report shows all of it above the program's output.
-pub(crate) fn beginning(says: &str) -> String {
+pub fn beginning(says: &str) -> String {
     let says = without_passwords(says);
     match says.char_indices().nth(LONGEST_COMMAND) {
         Some((end, _)) => format!("{}…", says[..end].trim_end()),

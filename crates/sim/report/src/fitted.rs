@@ -22,7 +22,7 @@ pub fn wrap(line: &str, width: usize, indent: &str) -> Vec<String> {
 }
 
 /// Wraps the lines of a report. A continuation is indented more than its line.
-pub(crate) fn wrap_all(lines: impl IntoIterator<Item = String>, width: usize) -> Vec<String> {
+pub fn wrap_all(lines: impl IntoIterator<Item = String>, width: usize) -> Vec<String> {
     let wrap_line = |line: String| {
         let indent = " ".repeat(line.len() - line.trim_start_matches(' ').len() + 4);
         wrap(&in_line(&line), width, &indent)
@@ -41,7 +41,7 @@ pub fn fitted(lines: &[StoryLine], digits: usize, paint: &dyn Paint, width: usiz
 }
 
 /// A heading with the meaning of the symbols that these lines have.
-pub(crate) fn legend(title: &str, lines: &[StoryLine], paint: &dyn Paint) -> String {
+pub fn legend(title: &str, lines: &[StoryLine], paint: &dyn Paint) -> String {
     legend_of(title, |symbol| lines.iter().any(|line| line.sentence.symbol == *symbol), paint)
 }
 

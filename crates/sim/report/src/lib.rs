@@ -7,15 +7,13 @@
 //! |---|---|
 //! | [`narration`] | converts records to the lines of a story |
 //! | [`mod@sentence`] | the sentence for every event, and its level of detail |
-//! | `fault` | the sentences for faults |
+//! | [`fault`] | the sentences for faults |
 //! | [`reason_text`] | the text for every reason |
 //! | `slot_batches` | combines slots that are migrated one after the other |
-//! | [`causality`] | finds the causes of events |
-//! | [`explanation`] | why something happened or did not happen |
-//! | [`node_states`] | records the facts that explanations need besides the events |
-//! | `blocks` | what blocked the nodes |
+//! | [`roles`] | the role of each node at the time of a record |
+//! | [`blocks`] | what blocked the nodes |
 //! | `long_operations` | forks, flushes, big keys, saves and loads, for the closing lines |
-//! | `loops` | nodes that restart or sync again and again |
+//! | [`loops`] | nodes that restart or sync again and again |
 //! | [`candidacy`] | why one replica asked for votes before another |
 //! | `similar_findings` | groups similar findings |
 //! | [`mod@aspect`] | the state of a cluster at one instant as tables |
@@ -43,7 +41,7 @@
 //! | [`ending`] | problems at the end of a run, and the next step |
 //! | [`repairs`] | the repairs that worked on a fork of the run |
 //! | [`advice`] | the changes that were tried against losses |
-//! | `failed_operations` | the commands and programs that failed |
+//! | [`failed_operations`] | the commands and programs that failed |
 //! | [`export`] | histories for other tools: EDN, JSON lines |
 //! | [`fields`] | the fields of every event as JSON |
 //! | [`table`] | tables with aligned columns |
@@ -63,22 +61,20 @@ pub mod applications;
 pub mod aspect;
 pub mod attributions;
 pub mod binaries;
-mod blocks;
+pub mod blocks;
 pub mod brief;
 pub mod candidacy;
-pub mod causality;
 pub mod checks;
 mod client_failures;
 pub mod difference;
 mod discarded_files;
 pub mod ending;
 pub mod escape;
-pub mod explanation;
 pub mod export;
 pub mod failed_application;
-mod failed_operations;
+pub mod failed_operations;
 mod failovers;
-mod fault;
+pub mod fault;
 pub mod fields;
 pub mod fitted;
 mod gaps;
@@ -87,12 +83,11 @@ pub mod human;
 pub mod json;
 pub mod long_line;
 mod long_operations;
-mod loops;
-mod losses;
+pub mod loops;
+pub mod losses;
 pub mod markup;
 pub mod narration;
 pub mod ndjson;
-pub mod node_states;
 mod outline;
 pub mod paint;
 pub mod passwords;
@@ -101,6 +96,7 @@ pub mod reason_text;
 pub mod repairs;
 pub mod requests;
 mod results;
+pub mod roles;
 pub mod screen;
 pub mod secrets;
 pub mod sentence;
@@ -116,14 +112,12 @@ pub mod verdict;
 
 pub use aspect::{aspect, aspect_within};
 pub use difference::{Difference, common_events};
-pub use explanation::{Explanation, ExplanationRequest};
 pub use export::{write_history_edn, write_history_lines};
 pub use fitted::{fitted, wrap};
 pub use human::{RunInfo, human, human_within};
 pub use json::to_json;
 pub use narration::{StoryLine, narrate};
 pub use ndjson::write_ndjson;
-pub use node_states::{NodeStates, RecordedRun};
 pub use paint::{Paint, Plain, Style};
 pub use rcsim_observe::program_failure::ProgramFailure;
 pub use requests::around_fault;

@@ -7,14 +7,13 @@ use rcsim_protocol::SharedSort;
 use rcsim_protocol::phrases::counted;
 
 use crate::answer::AnswerRow;
-use crate::causality::role_of;
-use crate::node_states::RecordedRun;
 use crate::paint::Style;
 use crate::reason_text;
+use crate::roles::{History, role_of};
 
 /// The closing line about the loop with the most rounds.
 pub(crate) fn row(run: &Summary) -> Option<AnswerRow> {
-    let loops = Loop::all(run.into());
+    let loops = Loop::all(History { summary: run, roles: None });
     let (worst, others) = loops.split_first()?;
     let line = format!("{}: {}", worst.effect(run), worst.setback.in_words(run, worst.place));
     let more = (!others.is_empty()).then(|| format!("and {}", counted(others.len(), "more loop")));
@@ -23,29 +22,44 @@ pub(crate) fn row(run: &Summary) -> Option<AnswerRow> {
 
 /// The same setback of one node, several times in a row.
 #[derive(Clone, Debug)]
-pub(crate) struct Loop {
-    pub(crate) place: Place,
-    pub(crate) setback: Setback,
+pub struct Loop {
+    /// The node that suffers it.
+    pub place: Place,
+    /// What ends each round.
+    pub setback: Setback,
     /// The index of the record of each round.
-    pub(crate) rounds: Vec<usize>,
+    pub rounds: Vec<usize>,
 }
 
 /// What ends a round.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Setback {
+pub enum Setback {
     /// The liveness probe restarts the node.
-    Probe { is_loading: bool },
+    Probe {
+        /// Whether the node was still loading its data.
+        is_loading: bool,
+    },
     /// The process ends by itself.
     Exit(ExitCause),
     /// The master closes the replica's connection.
-    Dropped { master: Place, why: ReplicaDropped },
+    Dropped {
+        /// The replica's master.
+        master: Place,
+        /// The master's reason.
+        why: ReplicaDropped,
+    },
     /// The replica gives up its link or its sync.
-    LinkDown { master: Place, why: ReplicationDown },
+    LinkDown {
+        /// The replica's master.
+        master: Place,
+        /// The replica's reason.
+        why: ReplicationDown,
+    },
 }
 
 impl Loop {
     /// The loops of a run, those with the most rounds first.
-    pub(crate) fn all(run: RecordedRun<'_>) -> Vec<Loop> {
+    pub fn all(run: History<'_>) -> Vec<Loop> {
         let mut loops: Vec<Loop> = Vec::new();
         let mut refused: LiteMap<Place, Setback> = LiteMap::new();
         for (index, record) in run.records.iter().enumerate() {
@@ -69,12 +83,12 @@ impl Loop {
     }
 
     /// The record of the last round.
-    pub(crate) fn last(&self) -> usize {
+    pub fn last(&self) -> usize {
         self.rounds[self.rounds.len() - 1]
     }
 
     /// `n4 was restarted 4 times`.
-    pub(crate) fn effect(&self, run: &Summary) -> String {
+    pub fn effect(&self, run: &Summary) -> String {
         let name = run.names.place(self.place);
         let count = self.rounds.len();
         let is_sync = |round: &usize| matches!(run.records[*round].event, Event::SyncAborted { .. });
@@ -91,7 +105,7 @@ impl Loop {
     }
 
     /// A setback that needs a new fault each time is no loop. A process that exits only has to be started again.
-    fn repeats_by_itself(&self, run: RecordedRun<'_>) -> bool {
+    fn repeats_by_itself(&self, run: History<'_>) -> bool {
         self.rounds.windows(2).any(|pair| {
             let between = run.records[pair[0]].at_ns + 1..=run.records[pair[1]].at_ns;
             let mut faults =
@@ -103,7 +117,7 @@ impl Loop {
 
 impl Setback {
     /// The setback that a record shows. A connection that was merely lost is none, unless the master closed it for a reason.
-    pub(crate) fn of(run: RecordedRun<'_>, index: usize) -> Option<Setback> {
+    pub fn of(run: History<'_>, index: usize) -> Option<Setback> {
         let place = run.records[index].place?;
         let why = match run.records[index].event {
             Event::ProbeFailed { restarts: true, .. } => {
@@ -149,7 +163,7 @@ impl Setback {
     }
 
     /// The reason, as a clause about the node at this place.
-    pub(crate) fn in_words(self, run: &Summary, place: Place) -> String {
+    pub fn in_words(self, run: &Summary, place: Place) -> String {
         let name = run.names.place(place);
         match self {
             Setback::Probe { is_loading: true } => {
@@ -168,7 +182,7 @@ impl Setback {
 }
 
 /// Whether the node failed its probe with this record while it loaded its own files or its master's snapshot.
-fn is_loading(run: RecordedRun<'_>, place: Place, failed: usize) -> bool {
+fn is_loading(run: History<'_>, place: Place, failed: usize) -> bool {
     let is_answered = matches!(run.records[failed].event, Event::ProbeFailed { answered: true, .. });
     let tells = |event: &Event| match is_answered {
         true => matches!(event, Event::ProbeRejected { .. }),

@@ -59,7 +59,7 @@ fn group_lines(
 }
 
 /// A lost write in words: `the write to the key app:14 (SET, value 68)`.
-pub(crate) fn described(loss: &Loss, run: &Summary) -> String {
+pub fn described(loss: &Loss, run: &Summary) -> String {
     if let Some(application) = run.judgement().application(loss.client) {
         return format!("the write of {} to the key {} ({})", application.name, loss.key, command(loss));
     }
@@ -80,7 +80,7 @@ fn command(loss: &Loss) -> String {
 }
 
 /// What WAIT had returned for these writes, as sentences.
-pub(crate) fn wait_replies(losses: &[&Loss]) -> impl Iterator<Item = String> {
+pub fn wait_replies(losses: &[&Loss]) -> impl Iterator<Item = String> {
     let waited = waited(losses);
     let refused = losses.iter().filter(|loss| loss.replicas == Some(0)).count();
     let waited = (waited > 0).then(|| format!("WAIT had confirmed {waited} of these writes on a replica"));

@@ -119,12 +119,12 @@ pub(crate) fn listed(names: &[String]) -> String {
 }
 
 /// The names of nodes in a sentence: `n1, n2 and n3`.
-pub(crate) fn named(places: &[Place], names: &Names) -> String {
+pub fn named(places: &[Place], names: &Names) -> String {
     shortened_list(places.iter().map(|place| names.place(*place)).collect())
 }
 
 /// Like [`enumerated`]; of many words the first ones are listed and the others counted.
-pub(crate) fn shortened_list(mut words: Vec<String>) -> String {
+pub fn shortened_list(mut words: Vec<String>) -> String {
     if words.len() > NAMES_IN_LINE {
         let others = words.split_off(NAMES_IN_LINE - 1);
         words.push(format!("{} more", others.len()));

@@ -302,7 +302,7 @@ pub fn exit(why: ExitCause) -> &'static str {
 }
 
 /// Why slots did not move whole.
-pub(crate) const fn slot_migration(why: SlotMigrationFailure) -> &'static str {
+pub const fn slot_migration(why: SlotMigrationFailure) -> &'static str {
     match why {
         SlotMigrationFailure::Cancelled => "an operator cancelled it",
         SlotMigrationFailure::ConnectFailed => "the other node could not be reached",

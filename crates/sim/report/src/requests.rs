@@ -219,7 +219,7 @@ impl ShownRequest<'_> {
     }
 
     /// `n1  INCR a -> 2  [sent again]`, with at most `longest` characters of the command and of the reply.
-    pub(crate) fn line(self, longest: usize, last_note: Option<String>) -> String {
+    pub fn line(self, longest: usize, last_note: Option<String>) -> String {
         let wait = (self.wait_ns() >= LONG_WAIT_NS).then(|| format!("after {}", rounded(self.wait_ns())));
         let notes = Vec::from_iter(wait.into_iter().chain(self.notes()).chain(last_note)).join("; ");
         let notes = if notes.is_empty() { notes } else { format!("  [{notes}]") };

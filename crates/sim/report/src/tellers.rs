@@ -39,9 +39,11 @@ impl Observer for Tellers {
 }
 
 impl Tellers {
-    pub(crate) const NONE: Tellers = Tellers { pending: Vec::new(), told: Vec::new() };
+    /// No senders are known, as for a run that was not observed.
+    pub const NONE: Tellers = Tellers { pending: Vec::new(), told: Vec::new() };
 
-    pub(crate) fn note_messages(&mut self, steps: &[MessageStep]) {
+    /// Remembers the sender of each message that causes an event, until the record of that event arrives.
+    pub fn note_messages(&mut self, steps: &[MessageStep]) {
         for step in steps {
             let MessageStep::Read(receipt) = step else { continue };
             // The last vote leads to a promotion, but the voter does not announce it.
@@ -52,7 +54,8 @@ impl Tellers {
         }
     }
 
-    pub(crate) fn note_record(&mut self, record: &Record) {
+    /// Matches a record with the message that caused it, if there was one.
+    pub fn note_record(&mut self, record: &Record) {
         let is_here = |place: &Place| record.place == Some(*place);
         if record.event.kind() == EventKind::Started {
             self.pending.retain(|(place, ..)| !is_here(place));
@@ -64,7 +67,8 @@ impl Tellers {
         }
     }
 
-    pub(crate) fn of(&self, record: &Record) -> Option<NodeIx> {
+    /// The node whose bus message brought the news in this record.
+    pub fn of(&self, record: &Record) -> Option<NodeIx> {
         let first = self.told.partition_point(|(other, _)| other.at_ns < record.at_ns);
         let mut same_time = self.told[first..].iter().take_while(|(other, _)| other.at_ns == record.at_ns);
         same_time.find(|(other, _)| other == record).map(|(_, teller)| *teller)

@@ -1,7 +1,7 @@
 //! Formats virtual times.
 
 use rcsim_observe::summary::{Millis, Summary};
-pub(crate) use rcsim_protocol::phrases::length;
+pub use rcsim_protocol::phrases::length;
 pub use rcsim_protocol::phrases::rounded;
 use serde_json::Value;
 
@@ -13,7 +13,7 @@ pub fn stamp(at_ns: u64, digits: usize) -> String {
 }
 
 /// The number of digits for the seconds in a report. The quiet time at the end, in which the recovery is judged, adds none.
-pub(crate) fn second_digits(run: &Summary) -> usize {
+pub fn second_digits(run: &Summary) -> usize {
     let last_ns = run.event_records().last().map(|it| it.at_ns).max(run.findings.last().map(|it| it.at_ns));
     digits_for(last_ns.unwrap_or_default())
 }
@@ -24,7 +24,7 @@ fn digits_for(ns: u64) -> usize {
 }
 
 /// Milliseconds as a JSON number: an integer if possible, otherwise with up to three decimals.
-pub(crate) fn millis_json(value: Millis) -> Value {
+pub fn millis_json(value: Millis) -> Value {
     match value.0 % 1000 {
         0 => Value::from(value.0 / 1000),
         _ => Value::from(value.0 as f64 / 1000.0),

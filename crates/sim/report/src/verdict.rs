@@ -22,7 +22,8 @@ use crate::sentence::zone_risk;
 use crate::unjudged::{UnjudgedGroup, id_ranges};
 pub use expectations::shortfalls;
 pub use membership::Membership;
-pub(crate) use violations::{finding_in_words, known_weaknesses};
+pub use violations::finding_in_words;
+pub(crate) use violations::known_weaknesses;
 pub(crate) use warnings::status_in_words;
 pub use warnings::{Warning, WarningKind};
 
@@ -314,7 +315,7 @@ pub(crate) fn is_loss_by_design(run: &Summary) -> bool {
 }
 
 /// `1,556 acknowledged writes were lost`; `None` for 0.
-pub(crate) fn lost_writes_in_words(count: u64) -> Option<String> {
+pub fn lost_writes_in_words(count: u64) -> Option<String> {
     match count {
         0 => None,
         1 => Some("1 acknowledged write was lost".to_owned()),
@@ -341,7 +342,7 @@ fn is_by_design(cause: LossCause) -> bool {
 }
 
 /// The note under a finding that a known weakness explains. The prefix `W-` tells it from the rule with the same id.
-pub(crate) fn weakness_note(id: &str) -> String {
+pub fn weakness_note(id: &str) -> String {
     format!("this is a known weakness of real servers: `rcsim lookup W-{id}` explains it")
 }
 

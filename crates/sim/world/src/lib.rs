@@ -23,6 +23,11 @@
 //!
 //! The world executes and never judges: the crate `check` decides whether an event is a violation.
 
+#![cfg_attr(
+    not(feature = "binaries"),
+    allow(dead_code, unused_imports, reason = "disks, timers and events have parts that only binaries use")
+)]
+
 mod clients;
 mod event;
 mod faults;
@@ -62,6 +67,7 @@ extern crate self as rcsim_world;
 #[cfg(test)]
 #[path = "../tests"]
 mod suite {
+    #[cfg(feature = "binaries")]
     mod binary_host;
     mod parts;
 }

@@ -1,7 +1,7 @@
 //! Repeats a run without some of its timeline entries, for the experiments of `rcsim explain`.
 
+use rcsim_explain::explanation::{Reruns, Suspect};
 use rcsim_observe::{ActionKind, Impact, Summary};
-use rcsim_report::explanation::{Reruns, Suspect};
 use rcsim_runner::{Options, ServerError, Servers};
 use rcsim_scenario::{Action, Awaited, Budget, Scenario, Span, When};
 

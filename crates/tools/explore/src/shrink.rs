@@ -18,9 +18,9 @@ mod topology;
 
 use std::fmt;
 
+use rcsim_explain::explanation::{Mechanism, NoReruns};
 use rcsim_protocol::RuleSet;
 use rcsim_protocol::phrases::{agreeing, counted};
-use rcsim_report::explanation::{Mechanism, NoReruns};
 use rcsim_runner::{Keep, KnownWeaknesses, Options, REPLY_ID, ServerError, Servers};
 use rcsim_scenario::{Scenario, Span};
 

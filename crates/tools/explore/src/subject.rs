@@ -1,9 +1,9 @@
 //! Chooses what to explain about a run, for its short report, for `rcsim explain` and for shrinking.
 
+use rcsim_explain::explanation::{ExpectedHarm, Reruns};
+use rcsim_explain::{Explanation, ExplanationRequest, NodeStates, RecordedRun};
 use rcsim_observe::{Event, Finding, FindingKind, Place, Summary};
-use rcsim_report::explanation::{ExpectedHarm, Reruns};
 use rcsim_report::verdict::shortfalls;
-use rcsim_report::{Explanation, ExplanationRequest, NodeStates, RecordedRun};
 use rcsim_runner::{Excuse, Keep, Options, ServerError, Servers};
 use rcsim_scenario::{Expectation, NodeRole, Scenario, State, Target};
 

@@ -3,9 +3,10 @@
 //! `rcsim explain` asks for an event. Here a reader points at a belief of a node, at its role, or at a dead master without
 //! a successor. This module finds the event that answers, or says why there is none.
 
+use rcsim_explain::{Explanation, ExplanationRequest};
 use rcsim_observe::{Event, Place, Record, Summary};
 use rcsim_protocol::NodeIx;
-use rcsim_report::{Explanation, ExplanationRequest, StoryLine};
+use rcsim_report::StoryLine;
 use serde_json::{Value, json};
 
 use crate::frames::millis;

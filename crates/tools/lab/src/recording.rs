@@ -4,8 +4,8 @@
 
 use std::collections::BTreeSet;
 
+use rcsim_explain::NodeStates;
 use rcsim_observe::{BinaryReport, DetailKinds, Details, Observer, Operation, Record, Summary, WorldView};
-use rcsim_report::NodeStates;
 use rcsim_report::secrets::Secrets;
 use rcsim_scenario::Scenario;
 use serde_json::{Value, json};

@@ -2,9 +2,10 @@
 
 use std::borrow::Cow;
 
+use rcsim_explain::{NodeStates, RecordedRun};
 use rcsim_observe::{ActionSubject, BinaryReport, Event, Record, Summary};
 use rcsim_report::narration::{fault_ends_ns, story};
-use rcsim_report::{Interest, NodeStates, RecordedRun, StoryLine, Symbol, VerdictText, results, sentence};
+use rcsim_report::{Interest, StoryLine, Symbol, VerdictText, results, sentence};
 use rcsim_runner::{Keep, Options, run_observed};
 use serde_json::{Value, json};
 

@@ -1,12 +1,12 @@
 //! The answer for programs: nodes, clocks, events, faults and open questions as JSON.
 
-use rcsim_formats::logs::time::written;
 use serde_json::{Value, json};
 
 use crate::fault::{Fault, FaultKind, Outcome};
 use crate::inference::NightExplanation;
 use crate::losses::LoggedLoss;
 use crate::night::Night;
+use crate::reading::time::written;
 use crate::stated::StatedEvent;
 
 /// The version of the format.

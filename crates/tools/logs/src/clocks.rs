@@ -4,13 +4,13 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use rcsim_formats::logs::id::LoggedId;
-use rcsim_formats::logs::log::Log;
-use rcsim_formats::logs::said::{LogStatement, Takeover};
-use rcsim_formats::logs::time::ZONE_MS;
 use rcsim_protocol::{Gather, SharedSort};
 
 use crate::identity::OwnIds;
+use crate::reading::id::LoggedId;
+use crate::reading::log::Log;
+use crate::reading::said::{LogStatement, Takeover};
+use crate::reading::time::ZONE_MS;
 
 /// Messages about the same thing are this close to each other.
 const CLOSE_MS: i64 = 300;

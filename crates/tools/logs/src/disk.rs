@@ -1,12 +1,12 @@
 //! Disks that failed or were slow, from the first error to the line that shows a recovery, if there is one.
 
 use litemap::LiteMap;
-use rcsim_formats::logs::log::{Log, TimedStatement};
-use rcsim_formats::logs::said::{LogStatement, Trouble};
-use rcsim_formats::logs::time::clock;
 
 use crate::fault::{Fault, FaultKind};
 use crate::night::Night;
+use crate::reading::log::{Log, TimedStatement};
+use crate::reading::said::{LogStatement, Trouble};
+use crate::reading::time::clock;
 
 /// Slow fsyncs within this time are one fault.
 const SAME_SLOWNESS_MS: i64 = 60_000;

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use rcsim_formats::logs::log::{Log, Unused};
-use rcsim_formats::logs::said::LogStatement;
 use rcsim_protocol::Gather;
 
 use crate::fault::{Fault, FaultKind, list};
 use crate::forks::CATCHING_UP_MS;
 use crate::night::Night;
+use crate::reading::log::{Log, Unused};
+use crate::reading::said::LogStatement;
 use crate::stated::StatedEvent;
 use crate::sync_loop::{FoundLoop, SyncLoop};
 

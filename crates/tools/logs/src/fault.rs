@@ -1,8 +1,7 @@
 //! A fault that explains what the logs say, with its reasons and with the other explanations that fit.
 
-use rcsim_formats::logs::said::{Takeover, Trouble};
-
 use crate::night::Night;
+use crate::reading::said::{Takeover, Trouble};
 use crate::sync_loop::SyncLoop;
 
 /// What broke, or was done.

@@ -1,11 +1,10 @@
 //! Forks that blocked a node for long enough to be a fault.
 
-use rcsim_formats::logs::said::LogStatement;
-use rcsim_formats::logs::time::clock;
-
 use crate::fault::{Fault, FaultKind};
 use crate::night::Night;
 use crate::outage::NodeOutage;
+use crate::reading::said::LogStatement;
+use crate::reading::time::clock;
 
 /// A node that continues after a standstill learns within this time what it has missed.
 pub(crate) const CATCHING_UP_MS: i64 = 1_000;

@@ -3,12 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use litemap::LiteMap;
-use rcsim_formats::logs::id::LoggedId;
-use rcsim_formats::logs::line::LoggedRole;
-use rcsim_formats::logs::log::Log;
-use rcsim_formats::logs::said::LogStatement;
-use rcsim_formats::logs::speaker::without_rotation;
 use rcsim_protocol::Gather;
+
+use crate::reading::id::LoggedId;
+use crate::reading::line::LoggedRole;
+use crate::reading::log::Log;
+use crate::reading::said::LogStatement;
+use crate::reading::speaker::without_rotation;
 
 /// An election is won, and the old master hears of it, within this time.
 const ELECTION_MS: i64 = 2_000;

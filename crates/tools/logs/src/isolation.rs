@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use rcsim_formats::logs::id::LoggedId;
-use rcsim_formats::logs::said::LogStatement;
 use rcsim_protocol::SharedSort;
 
 use crate::night::{Night, NightMember};
+use crate::reading::id::LoggedId;
+use crate::reading::said::LogStatement;
 
 /// From the beginning of a partition to the loss of the majority: hundredths of the node timeout.
 pub(crate) const TO_MINORITY: i64 = 125;

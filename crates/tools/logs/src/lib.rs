@@ -1,10 +1,9 @@
 //! What happened that night? Answered from the logs of redis-server and valkey-server: which faults explain them, and a scenario
 //! with these faults, whose run can be compared with the logs.
 //!
-//! [`rcsim_formats::logs`] reads the files.
-//!
 //! | Module | Contents |
 //! |---|---|
+//! | [`reading`] | the lines of the files, and what each one states |
 //! | `identity`, `syncs`, [`clocks`] | whose log it is, the node's address, and how far its clock is from the others |
 //! | [`night`] | the cluster as all logs show it |
 //! | [`stated`] | the events that the logs state outright |
@@ -31,6 +30,7 @@ pub mod night;
 mod outage;
 mod partition;
 mod process;
+pub mod reading;
 mod recorded_scenario;
 mod replication;
 pub mod report;
@@ -46,8 +46,8 @@ mod timeout;
 pub use fault::{Certainty, Fault, FaultKind};
 pub use inference::NightExplanation;
 pub use night::Night;
-pub use rcsim_formats::logs::log::Log;
-pub use rcsim_formats::logs::reader::{LogError, Window, check_node_count, read};
-pub use rcsim_formats::logs::time;
+pub use reading::log::Log;
+pub use reading::reader::{LogError, Window, check_node_count, read};
+pub use reading::time;
 pub use recorded_scenario::scenario;
 pub use report::report;

@@ -2,12 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rcsim_formats::logs::said::LogStatement;
-use rcsim_formats::logs::time::clock;
-
 use crate::fault::{Certainty, Fault, FaultKind, list};
 use crate::night::Night;
 use crate::outage::NodeOutage;
+use crate::reading::said::LogStatement;
+use crate::reading::time::clock;
 use crate::timeout::TO_PFAIL;
 
 /// Suspicions that are further apart have nothing to do with each other.

@@ -3,14 +3,14 @@
 //!
 //! A server logs its number of keys only when it loads a snapshot, so a loss is never more than likely.
 
-use rcsim_formats::logs::log::TimedStatement;
-use rcsim_formats::logs::said::{DataFile, IdOrigin, LogStatement};
-use rcsim_formats::logs::time::{clock, written};
 use rcsim_protocol::SharedSort;
 use rcsim_protocol::phrases::counted_with_commas;
 
 use crate::fault::Certainty;
 use crate::night::Night;
+use crate::reading::log::TimedStatement;
+use crate::reading::said::{DataFile, IdOrigin, LogStatement};
+use crate::reading::time::{clock, written};
 
 /// A restarted master learns within this time that it has been replaced, and its replicas reconnect within it, in ms.
 const REJOIN_MS: i64 = 60_000;

@@ -4,21 +4,20 @@ mod member;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-pub use member::NightMember;
-
-use rcsim_formats::logs::id::LoggedId;
-use rcsim_formats::logs::line::LoggedRole;
-use rcsim_formats::logs::log::{Log, TimedStatement};
-use rcsim_formats::logs::notice::Effect;
-use rcsim_formats::logs::said::LogStatement;
-use rcsim_formats::logs::speaker::without_rotation;
-use rcsim_formats::logs::time::{has_year, shift_into_year};
-use rcsim_formats::logs::unique_names::UniqueNames;
 use rcsim_protocol::{Gather, SharedSort};
 
 use crate::clocks;
 use crate::identity::{OwnIds, owners};
+use crate::reading::id::LoggedId;
+use crate::reading::line::LoggedRole;
+use crate::reading::log::{Log, TimedStatement};
+use crate::reading::notice::Effect;
+use crate::reading::said::LogStatement;
+use crate::reading::speaker::without_rotation;
+use crate::reading::time::{has_year, shift_into_year};
+use crate::reading::unique_names::UniqueNames;
 use crate::syncs;
+pub use member::NightMember;
 
 /// A replica connects to a new master, and plans an election after a FAIL, within this time.
 const REACTION_MS: i64 = 1_500;

@@ -1,10 +1,10 @@
 //! The times in which the others held a node for failed.
 
-use rcsim_formats::logs::said::LogStatement;
 use rcsim_protocol::SharedSort;
 
 use crate::fault::Fault;
 use crate::night::Night;
+use crate::reading::said::LogStatement;
 use crate::timeout::{TO_FAIL, TO_PFAIL};
 
 /// A FAIL follows the answer of another ID within this time.

@@ -1,13 +1,13 @@
 //! Partitions: nodes that ran, and had lost the majority of the masters.
 
-use rcsim_formats::logs::said::LogStatement;
-use rcsim_formats::logs::time::clock;
 use rcsim_protocol::SharedSort;
 
 use crate::fault::{Certainty, Fault, FaultKind, is_dead, list};
 use crate::isolation::{Isolation, TO_MINORITY, isolations};
 use crate::night::Night;
 use crate::outage::NodeOutage;
+use crate::reading::said::LogStatement;
+use crate::reading::time::clock;
 use crate::sides::{Sides, sides};
 
 /// A node that comes back writes this long before the others see it.

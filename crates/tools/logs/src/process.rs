@@ -1,12 +1,11 @@
 //! Processes that ended and began: by what their own logs say, and by the connections that broke with them.
 
-use rcsim_formats::logs::notice::Effect;
-use rcsim_formats::logs::said::{IdOrigin, LogStatement, Trouble};
-use rcsim_formats::logs::time::clock;
-
 use crate::fault::{Certainty, Fault, FaultKind};
 use crate::night::{Night, NightMember};
 use crate::outage::NodeOutage;
+use crate::reading::notice::Effect;
+use crate::reading::said::{IdOrigin, LogStatement, Trouble};
+use crate::reading::time::clock;
 
 /// A difference between clocks up to this size is ignored.
 const JITTER_MS: i64 = 300;

@@ -3,8 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use litemap::LiteMap;
-use rcsim_formats::logs::said::{LogStatement, Takeover, Trouble};
-use rcsim_formats::logs::time::{clock, written};
 use rcsim_protocol::{Gather, ServerFamily, SharedSort, Version};
 use rcsim_scenario::{
     Action, Address, Argument, DiskContents, Entry, FsyncFault, LogMoment, NodeOverride, Scenario, Span,
@@ -14,6 +12,8 @@ use rcsim_scenario::{
 use crate::fault::{Certainty, Fault, FaultKind, list};
 use crate::inference::NightExplanation;
 use crate::night::Night;
+use crate::reading::said::{LogStatement, Takeover, Trouble};
+use crate::reading::time::{clock, written};
 use crate::role_hints::{masters_with_slots, replaced_masters};
 
 /// The quiet time before the first fault.

@@ -2,14 +2,13 @@
 
 use std::ops::Range;
 
-use rcsim_formats::logs::log::TimedStatement;
-use rcsim_formats::logs::notice::Effect;
-use rcsim_formats::logs::said::LogStatement;
-use rcsim_formats::logs::time::clock;
-
 use crate::fault::{Certainty, Fault, FaultKind, list};
 use crate::night::{Night, NightMember};
 use crate::process::REJECTED;
+use crate::reading::log::TimedStatement;
+use crate::reading::notice::Effect;
+use crate::reading::said::LogStatement;
+use crate::reading::time::clock;
 
 /// A role change explains broken connections within this time before and after it.
 const CHANGE_MS: i64 = 1500;

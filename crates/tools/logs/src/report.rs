@@ -1,6 +1,5 @@
 //! The answer as text: the nodes, what the logs state, what is inferred from them, and what they leave open.
 
-use rcsim_formats::logs::time::{clock, day, written};
 use rcsim_protocol::SharedSort;
 use rcsim_report::table::{Align, table};
 
@@ -8,6 +7,7 @@ use crate::fault::{Certainty, Fault, FaultKind};
 use crate::inference::NightExplanation;
 use crate::losses::LoggedLoss;
 use crate::night::Night;
+use crate::reading::time::{clock, day, written};
 use crate::stated::StatedEvent;
 
 /// Clocks that differ by less are the same.

@@ -1,12 +1,11 @@
 //! Manual failovers, and their results.
 
-use rcsim_formats::logs::log::TimedStatement;
-use rcsim_formats::logs::said::{LogStatement, Takeover};
-use rcsim_formats::logs::time::clock;
-
 use crate::fault::{Certainty, Fault, FaultKind, Outcome};
 use crate::night::{Night, NightMember};
 use crate::partition::RETURN_MS;
+use crate::reading::log::TimedStatement;
+use crate::reading::said::{LogStatement, Takeover};
+use crate::reading::time::clock;
 
 /// A message that takes longer has waited for a process.
 const LATE_MS: i64 = 500;

@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rcsim_formats::logs::said::LogStatement;
 use rcsim_protocol::Gather;
 
 use crate::night::Night;
+use crate::reading::said::LogStatement;
 
 /// Lines of one turn of the event loop are this close.
 const SAME_TURN_MS: i64 = 10;

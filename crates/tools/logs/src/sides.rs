@@ -3,12 +3,12 @@
 
 use std::collections::BTreeSet;
 
-use rcsim_formats::logs::said::LogStatement;
 use rcsim_protocol::SharedSort;
 
 use crate::fault::{Fault, is_dead};
 use crate::night::Night;
 use crate::partition::LostMajority;
+use crate::reading::said::LogStatement;
 
 /// The sides of a partition.
 pub(crate) struct Sides {

@@ -1,13 +1,12 @@
 //! Nodes that were missed although their processes lived, and that did not notice it: they stood still.
 
-use rcsim_formats::logs::said::LogStatement;
-use rcsim_formats::logs::time::clock;
-
 use crate::fault::{Certainty, Fault, FaultKind};
 use crate::night::{Night, NightMember};
 use crate::outage::NodeOutage;
 use crate::partition::{self, RETURN_MS};
 use crate::process::{REJECTED, closed_connections, is_refused};
+use crate::reading::said::LogStatement;
+use crate::reading::time::clock;
 
 /// The faults behind outages that neither an end of a process nor a partition explains.
 pub(crate) fn faults(night: &Night, outages: &[NodeOutage], known: &[Fault], timeout_ms: i64) -> Vec<Fault> {

@@ -2,16 +2,16 @@
 
 use std::collections::BTreeMap;
 
-use rcsim_formats::logs::id::LoggedId;
-use rcsim_formats::logs::log::TimedStatement;
-use rcsim_formats::logs::notice::{Effect, Notice};
-use rcsim_formats::logs::said::{IdOrigin, LogStatement};
-use rcsim_formats::logs::time::clock;
 use rcsim_protocol::SharedSort;
 
 use crate::fault::{Fault, FaultKind, Outcome, list};
 use crate::losses::keys_of_sync;
 use crate::night::{Night, NightMember};
+use crate::reading::id::LoggedId;
+use crate::reading::log::TimedStatement;
+use crate::reading::notice::{Effect, Notice};
+use crate::reading::said::{IdOrigin, LogStatement};
+use crate::reading::time::clock;
 use crate::requests::RESULT_MS;
 
 /// Nodes see the same thing within this time.

@@ -2,15 +2,14 @@
 
 mod attempts;
 
-use attempts::{Attempt, Attempts, Clue, SyncKind};
 use litemap::LiteMap;
-
-use rcsim_formats::logs::notice::SyncCause;
-use rcsim_formats::logs::said::LogStatement;
-use rcsim_formats::logs::time::clock;
 
 use crate::fault::{Certainty, Fault, FaultKind};
 use crate::night::Night;
+use crate::reading::notice::SyncCause;
+use crate::reading::said::LogStatement;
+use crate::reading::time::clock;
+use attempts::{Attempt, Attempts, Clue, SyncKind};
 
 /// A link that breaks within this time of its sync was never of use.
 const AT_ONCE_MS: i64 = 5_000;

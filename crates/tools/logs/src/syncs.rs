@@ -3,10 +3,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rcsim_formats::logs::said::LogStatement;
 use rcsim_protocol::{Gather, SharedSort};
 
 use crate::night::NightMember;
+use crate::reading::said::LogStatement;
 
 /// The two lines of one request are this close, in ms. Nodes that start together send their requests not much further apart.
 const REQUEST_MS: i64 = 15;

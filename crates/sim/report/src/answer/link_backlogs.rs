@@ -21,7 +21,7 @@ pub(super) fn row(run: &Summary) -> Option<AnswerRow> {
 }
 
 /// `unsent bus messages took up to 28 MB of n1's memory, with the longest queue for n2`.
-pub(crate) fn in_words(run: &Summary, backlog: &LinkBacklog) -> String {
+pub fn in_words(run: &Summary, backlog: &LinkBacklog) -> String {
     let node = run.names.place(backlog.node);
     let peer = backlog
         .peer

@@ -2,9 +2,9 @@
 
 use rcsim_observe::{BinaryReport, Finding, FindingKind, Summary};
 
+use super::Explained;
 use crate::answer::AnswerRow;
 use crate::binaries::crash_lines;
-use crate::explanation::Explanation;
 use crate::human::left_out;
 use crate::paint::Style;
 use crate::similar_findings::similar_findings;
@@ -42,9 +42,9 @@ pub(super) fn further_misses(run: &Summary) -> Option<AnswerRow> {
 }
 
 /// The cause as the recorded events show it. Without an explanation, only that of a known weakness is at hand.
-pub(super) fn cause(run: &Summary, explanation: Option<&Explanation<'_>>) -> Option<AnswerRow> {
+pub(super) fn cause(run: &Summary, explanation: Option<&Explained>) -> Option<AnswerRow> {
     let lines = match explanation {
-        Some(explanation) => Vec::from_iter(explanation.causes().iter().take(CAUSES_SHOWN).cloned()),
+        Some(explanation) => Vec::from_iter(explanation.causes.iter().take(CAUSES_SHOWN).cloned()),
         None => Vec::from_iter(run.findings.iter().find_map(|finding| cause_of_weakness(run, finding))),
     };
     (!lines.is_empty()).then_some(AnswerRow { label: "cause", lines, style: Style::Heading })

@@ -5,8 +5,7 @@ use std::collections::BTreeSet;
 use rcsim_observe::{Event, Impact, Record, Summary, Verdict};
 use rcsim_protocol::phrases::agreeing;
 
-use super::SCREEN_WIDTH;
-use crate::explanation::{Explanation, Topic};
+use super::{Explained, SCREEN_WIDTH, Topic};
 use crate::fitted::{fitted, wrap_all};
 use crate::human::left_out;
 use crate::narration::{StoryLine, narrate, told_from};
@@ -43,11 +42,11 @@ pub(super) struct Excerpt {
 impl Excerpt {
     /// The steps of the explanation, or else the whole story, its main failover, or the events before its failure. At the
     /// standard width it takes at most `room` lines.
-    pub(super) fn of(run: &Summary, explanation: Option<&Explanation<'_>>, room: usize) -> Excerpt {
+    pub(super) fn of(run: &Summary, explanation: Option<&Explained>, room: usize) -> Excerpt {
         if let Some(explanation) = explanation {
-            let steps = without_repetitions(explanation.step_records(), run);
+            let steps = without_repetitions(explanation.steps.clone(), run);
             if !steps.is_empty() {
-                let title = format!("what led to {}", explanation.topic().map_or("it", Topic::words));
+                let title = format!("what led to {}", explanation.topic.as_ref().map_or("it", Topic::words));
                 return Excerpt::within(run, title, &steps, Interest::Detail, room);
             }
         }

@@ -7,7 +7,7 @@ use rcsim_protocol::phrases::enumerated;
 const NAMED: usize = 3;
 
 /// The meaning of a finding, then its code: `no replica took over in time (L4)`.
-pub(crate) fn finding_in_words(run: &Summary, finding: &Finding) -> String {
+pub fn finding_in_words(run: &Summary, finding: &Finding) -> String {
     let effect = match FindingFacts::of(run, finding).and_then(|facts| facts.effect) {
         Some(effect) => effect,
         None if finding.kind == FindingKind::Expectation => "an expectation was not met",

@@ -10,10 +10,12 @@ use rcsim_protocol::settings::BUS_PORT_DISTANCE;
 use rcsim_protocol::{Command, Model, ReplicationId};
 use rcsim_scenario::{Address, DiskContents, RestartChange, Session};
 
+#[cfg(feature = "binaries")]
+use super::HostedBinary;
 use super::console::{PendingCommand, console_connection, probe_connection};
 use super::context::{HostContext, PowerLossDamage};
 use super::machine::ProcessState;
-use super::{HostProcess, HostedBinary, ModelProcess, ServerProcess, Socket};
+use super::{HostProcess, ModelProcess, ServerProcess, Socket};
 use crate::event::{Wakeup, WorldEvent};
 use crate::io::host_of;
 use crate::payload::Payload;
@@ -58,6 +60,7 @@ impl<'a> HostHandle<'a> {
         let blocked_since = self.process.get().and_then(|process| process.blocked_since());
         self.cx.machine.long_blocks.note(blocked_since, self.cx.schedule.now());
         self.cx.machine.loads.end(self.cx.schedule.now());
+        #[cfg(feature = "binaries")]
         if let HostProcess::Binary(binary) = &*self.process {
             self.cx.machine.final_settings = Some(Box::new(binary.current_settings().clone()));
             let kept = &mut self.cx.machine.final_blind_spots;
@@ -99,6 +102,7 @@ impl<'a> HostHandle<'a> {
         // This is the hottest path of a run, so it avoids `call_process`, whose closure the compiler does not inline.
         match self.process {
             HostProcess::Model(model) => model.receive_message(socket, payload, &mut self.cx),
+            #[cfg(feature = "binaries")]
             HostProcess::Binary(binary) => binary.receive_message(socket, payload, &mut self.cx),
             HostProcess::None => return,
         }
@@ -120,6 +124,7 @@ impl<'a> HostHandle<'a> {
         }
         match self.process {
             HostProcess::Model(model) => model.wake(wakeup, &mut self.cx),
+            #[cfg(feature = "binaries")]
             HostProcess::Binary(binary) => binary.wake(wakeup, &mut self.cx),
             HostProcess::None => return,
         }
@@ -255,7 +260,10 @@ impl<'a> HostHandle<'a> {
         self.cx.machine.final_settings = None;
         self.update_ips_in_nodes_conf();
         let process = match self.cx.io.binaries.binary_of(self.cx.place()).cloned() {
+            #[cfg(feature = "binaries")]
             Some(binary) => HostedBinary::boot(&*binary, &mut self.cx).map(HostProcess::Binary),
+            #[cfg(not(feature = "binaries"))]
+            Some(_) => panic!("a node has a server binary, but rcsim-world lacks the feature `binaries`"),
             None => ModelProcess::boot(&mut self.cx).map(HostProcess::Model),
         };
         *self.process = process.unwrap_or_default();

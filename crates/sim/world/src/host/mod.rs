@@ -18,6 +18,7 @@
 //! | `costs` | the virtual time that the work of either process takes |
 //! | `prefetch` | CPU prefetching for large clusters |
 
+#[cfg(feature = "binaries")]
 mod binary;
 mod block_causes;
 mod config_volume;
@@ -44,6 +45,7 @@ use rcsim_observe::{NodeView, Place, Process, StoredValue};
 
 use crate::event::Schedule;
 use crate::io::Io;
+#[cfg(feature = "binaries")]
 use binary::HostedBinary;
 use context::HostContext;
 pub(crate) use context::{EventListener, record_event};
@@ -212,7 +214,11 @@ impl Host {
 
     /// The real process ID of the host's binary; `None` if the host runs the model or has no process.
     pub(crate) fn real_process_id(&self) -> Option<u32> {
-        if let HostProcess::Binary(binary) = &self.process { Some(binary.real_process_id()) } else { None }
+        match &self.process {
+            #[cfg(feature = "binaries")]
+            HostProcess::Binary(binary) => Some(binary.real_process_id()),
+            _ => None,
+        }
     }
 
     fn compresses_snapshots(&self) -> bool {
@@ -227,6 +233,7 @@ impl Host {
     pub(crate) fn assert_bookkeeping(&self, io: &Io) -> usize {
         match &self.process {
             HostProcess::Model(model) => model.assert_bookkeeping(&io.registry),
+            #[cfg(feature = "binaries")]
             HostProcess::Binary(binary) => binary.assert_bookkeeping(),
             HostProcess::None => 0,
         }

@@ -10,8 +10,10 @@ use rcsim_observe::{NodeView, StoredValue};
 use rcsim_protocol::Command;
 use rcsim_scenario::Session;
 
+#[cfg(feature = "binaries")]
+use super::HostedBinary;
+use super::ModelProcess;
 use super::context::HostContext;
-use super::{HostedBinary, ModelProcess};
 use crate::event::Wakeup;
 use crate::payload::Payload;
 
@@ -78,6 +80,7 @@ pub(super) trait ServerProcess {
 #[derive(Clone, Debug, Default)]
 pub(super) enum HostProcess {
     Model(Box<ModelProcess>),
+    #[cfg(feature = "binaries")]
     Binary(Box<HostedBinary>),
     #[default]
     None,
@@ -88,6 +91,7 @@ impl HostProcess {
     pub(super) fn get(&self) -> Option<&dyn ServerProcess> {
         match self {
             HostProcess::Model(model) => Some(&**model),
+            #[cfg(feature = "binaries")]
             HostProcess::Binary(binary) => Some(&**binary),
             HostProcess::None => None,
         }
@@ -97,6 +101,7 @@ impl HostProcess {
     pub(super) fn get_mut(&mut self) -> Option<&mut dyn ServerProcess> {
         match self {
             HostProcess::Model(model) => Some(&mut **model),
+            #[cfg(feature = "binaries")]
             HostProcess::Binary(binary) => Some(&mut **binary),
             HostProcess::None => None,
         }
@@ -106,6 +111,7 @@ impl HostProcess {
     pub(super) fn node_view(&self) -> Option<&dyn NodeView> {
         match self {
             HostProcess::Model(model) => model.node_view(),
+            #[cfg(feature = "binaries")]
             HostProcess::Binary(binary) => binary.node_view(),
             HostProcess::None => None,
         }

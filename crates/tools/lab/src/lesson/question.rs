@@ -3,9 +3,10 @@
 //! A question is understood by its words: a node, and something that can happen. The answer is about this run, up to the
 //! moment at which the reader is. What is not understood is never answered with something else.
 
+use rcsim_explain::{Explanation, ExplanationRequest, NodeStates, RecordedRun};
 use rcsim_observe::{Aspect, Event, EventKind, Names, Place, Record, Summary};
 use rcsim_protocol::NodeIx;
-use rcsim_report::{Explanation, ExplanationRequest, NodeStates, Paint, RecordedRun};
+use rcsim_report::Paint;
 use rcsim_runner::{Options, run_observed};
 use rcsim_scenario::Scenario;
 

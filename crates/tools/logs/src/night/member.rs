@@ -2,12 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use rcsim_formats::logs::log::{Log, TimedStatement};
-use rcsim_formats::logs::said::{IdOrigin, LogStatement};
-
 use super::REACTION_MS;
 use crate::clocks::LogClock;
 use crate::identity::OwnIds;
+use crate::reading::log::{Log, TimedStatement};
+use crate::reading::said::{IdOrigin, LogStatement};
 
 /// A node of the cluster.
 #[derive(Clone, Debug, Default)]

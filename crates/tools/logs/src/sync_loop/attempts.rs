@@ -2,12 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use rcsim_formats::logs::log::TimedStatement;
-use rcsim_formats::logs::notice::Effect;
-use rcsim_formats::logs::said::{LogStatement, Trouble};
-
 use super::SyncCause;
 use crate::night::NightMember;
+use crate::reading::log::TimedStatement;
+use crate::reading::notice::Effect;
+use crate::reading::said::{LogStatement, Trouble};
 
 /// A link that stays up for this long after a sync ends a series of attempts.
 pub(super) const HELD_MS: i64 = 600_000;

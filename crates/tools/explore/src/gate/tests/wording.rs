@@ -1,8 +1,9 @@
 //! Nothing depends on the text of a finding, and the keys in stored folders keep their spelling.
 
+use rcsim_explain::{Explanation, ExplanationRequest};
 use rcsim_observe::{BinaryReport, FindingFacts, Summary};
 use rcsim_report::verdict::VerdictText;
-use rcsim_report::{Explanation, ExplanationRequest, Plain, case_of};
+use rcsim_report::{Plain, case_of};
 use rcsim_runner::{Keep, Options};
 use rcsim_scenario::Scenario;
 

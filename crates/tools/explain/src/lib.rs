@@ -1,0 +1,24 @@
+//! Explains a finished run: why something happened, or why it did not. This is `rcsim explain`, and the cause in a report.
+//!
+//! **This crate is internal to `rcsim`.** Only the items that `rcsim` re-exports are stable.
+//!
+//! | Module | Contents |
+//! |---|---|
+//! | [`node_states`] | observes a run, and records the facts that its events lack |
+//! | [`causality`] | finds the earlier events that led to an event |
+//! | [`explanation`] | chooses the harm to explain, tests its causes with reruns, and words the answer |
+
+pub mod causality;
+pub mod explanation;
+pub mod node_states;
+
+pub use explanation::{Explanation, ExplanationRequest};
+pub use node_states::{NodeStates, RecordedRun};
+
+#[cfg(test)]
+#[expect(dead_code, reason = "the tests of the reports need more of the example than these do")]
+#[path = "../../../sim/report/src/example.rs"]
+mod example;
+#[cfg(test)]
+#[path = "../../../../tests/golden/compare.rs"]
+mod golden_file;
