@@ -40,7 +40,7 @@ code=0
 "$rcsim" explore "$scenario" --seeds "$seeds" --shard "$shard" --jobs "$jobs" --out "$part" --resume-if-same "$@" ||
   code=$?
 
-# A finding is a result, and no failure of the task: the merged sweep has the verdict (docs/exit-codes.md).
+# A finding is a result, and no failure of the task: the merged sweep has the verdict (docs/reference/exit-codes.md).
 case $code in
   0 | 1 | 3 | 4 | 5 | 6 | 70) exit 0 ;;
   *) exit "$code" ;;

@@ -3,7 +3,7 @@
 #
 #   scripts/third-party-notices.sh FOLDER     writes LICENSE-CRATES and LICENSE-RUST.html there
 #
-# docs/notices.md has the notices for rcsim's own code. Needs cargo-about 0.9.3 with its feature cli.
+# docs/catalogue/notices.md has the notices for rcsim's own code. Needs cargo-about 0.9.3 with its feature cli.
 set -euo pipefail
 
 folder=$(cd "${1:?name the folder for the notices}" && pwd)

@@ -15,7 +15,7 @@ jobs:
   artifacts:
     uses: ./.github/workflows/artifacts.yml
 
-  # Other seeds every night. A few in 10,000 have an unexplained finding (docs/trust.md), so findings are kept for
+  # Other seeds every night. A few in 10,000 have an unexplained finding (docs/concepts/trust.md), so findings are kept for
   # whoever examines them, and only an error, a panic or a run that cannot be repeated fails the job.
   sweep:
     needs: artifacts

@@ -59,6 +59,6 @@ copyFileSync(binary, join(folder, binary.endsWith(".exe") ? "rcsim.exe" : "rcsim
 for (const licence of ["LICENSE-MIT", "LICENSE-APACHE"]) {
   copyFileSync(join(root, licence), join(here, licence));
 }
-copyFileSync(join(root, "docs", "notices.md"), join(here, "LICENSE-NOTICES"));
+copyFileSync(join(root, "docs", "catalogue", "notices.md"), join(here, "LICENSE-NOTICES"));
 rmSync(join(here, "dist"), { recursive: true, force: true });
 execFileSync(process.execPath, [join(here, "node_modules", "typescript", "bin", "tsc")], { cwd: here, stdio: "inherit" });

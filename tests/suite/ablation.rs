@@ -10,7 +10,7 @@ use rcsim_runner::Options;
 
 use crate::{committed, repository};
 
-const PAGE: &str = "docs/ablation.md";
+const PAGE: &str = "docs/reference/sweeps/ablation.md";
 
 #[test]
 fn what_a_rule_refers_to_is_there() {

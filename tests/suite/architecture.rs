@@ -1,4 +1,4 @@
-//! The invariants of `docs/architecture.md` that no compiler holds: arrows between crates, headers, citations, links.
+//! The invariants of `docs/internals/architecture.md` that no compiler holds: arrows between crates, headers, citations, links.
 
 use std::collections::BTreeSet;
 use std::process::Command;
@@ -297,13 +297,13 @@ fn arrows_point_down_only() {
 
 #[test]
 fn folder_name_is_crate_name_and_every_crate_is_in_the_documentation() {
-    let documentation = read("docs/architecture.md");
+    let documentation = read("docs/internals/architecture.md");
     for package in &metadata().packages {
         let folder = package.manifest_path.parent().and_then(|folder| folder.file_name());
         assert_eq!(folder, Some(short(&package.name)), "{}", package.manifest_path);
         let row = format!("| `{}` |", short(&package.name));
         let beside = package.name.as_str() == "rcsim-tests";
-        assert!(beside || documentation.contains(&row), "docs/architecture.md has no row `{row}`");
+        assert!(beside || documentation.contains(&row), "docs/internals/architecture.md has no row `{row}`");
     }
 }
 
@@ -522,7 +522,7 @@ fn every_cited_rule_and_weakness_exists() {
         .collect();
     let prefixes: BTreeSet<&str> = rules.iter().filter_map(|id| id.split('-').next()).collect();
     assert!(rules.len() > 500, "the rules were found: {}", rules.len());
-    let weaknesses = anchors(&read("docs/known-weaknesses.md"));
+    let weaknesses = anchors(&read("docs/catalogue/known-weaknesses.md"));
     let known = |id: &str| match id.strip_prefix("W-") {
         Some(_) => weaknesses.contains(id),
         None => rules.contains(id) || rcsim_runner::bug(id).is_some_and(|bug| bug.id == id),

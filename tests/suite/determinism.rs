@@ -1,4 +1,4 @@
-//! A run is a value of scenario, seed and version: `docs/determinism.md`, question by question.
+//! A run is a value of scenario, seed and version: `docs/concepts/determinism.md`, question by question.
 
 use std::collections::BTreeMap;
 

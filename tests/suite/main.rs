@@ -89,6 +89,7 @@ mod operations;
 mod operator;
 mod outline;
 mod outside;
+mod printed_paths;
 mod properties;
 mod properties_of_users;
 #[path = "../support/random.rs"]

@@ -2,7 +2,7 @@
 //! redis-cli looks at what is left, mends it, and looks again.
 //!
 //! Rules: MIG-1 to MIG-10, MG-5, CL-23, W-MI-01, W-MI-02, W-MI-05. Keeps: the table in `tests/golden` says what comes of
-//! each moment, and `docs/slot-migration.md` sums it up; the death of the operator, or of a node that is back before it is
+//! each moment, and `docs/reference/scenarios/slot-migration.md` sums it up; the death of the operator, or of a node that is back before it is
 //! replaced, costs no key.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -18,7 +18,7 @@ const TABLE: &str = "tests/golden/slot-move-walk.md";
 const HEAD: &str = "\
 # What remains of a move that is interrupted
 
-Written by `tests/suite/move_walk.rs` (`RCSIM_BLESS=1 scripts/test.sh move_walk`); `docs/slot-migration.md` explains it. Moments in
+Written by `tests/suite/move_walk.rs` (`RCSIM_BLESS=1 scripts/test.sh move_walk`); `docs/reference/scenarios/slot-migration.md` explains it. Moments in
 a row with the same end are one line; two lines with the same first column differ in the messages that were under way.
 ";
 

@@ -1,4 +1,4 @@
-//! Exit codes (`docs/exit-codes.md`), and the errors that end a command.
+//! Exit codes (`docs/reference/exit-codes.md`), and the errors that end a command.
 
 use std::process::ExitCode;
 

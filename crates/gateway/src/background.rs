@@ -121,7 +121,7 @@ impl BackgroundGateway {
         self.ask_for_list("nodes", "/nodes", &read).unwrap_or_else(|_| self.nodes.clone())
     }
 
-    /// Gives an `RCSIM` order, such as `crash n1`, `until promoted` or `advance 20s` (`docs/serve.md`), and returns the
+    /// Gives an `RCSIM` order, such as `crash n1`, `until promoted` or `advance 20s` (`docs/reference/serve/serve.md`), and returns the
     /// answer.
     ///
     /// # Errors

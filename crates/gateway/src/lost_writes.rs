@@ -32,7 +32,7 @@ pub struct LostWrite {
     pub owner: String,
     /// The virtual time at which it was found missing.
     pub noticed: Span,
-    /// The cause of the loss, as a word of `docs/clients.md` such as `isolated-master`.
+    /// The cause of the loss, as a word of `docs/reference/scenarios/clients.md` such as `isolated-master`.
     pub cause: String,
     /// The same as a sentence.
     pub why: String,

@@ -71,7 +71,7 @@ impl OrderQueue {
 }
 
 impl Gateway {
-    /// Gives an `RCSIM` order, such as `crash n1`, `until promoted` or `advance 20s` (`docs/serve.md`), and serves the
+    /// Gives an `RCSIM` order, such as `crash n1`, `until promoted` or `advance 20s` (`docs/reference/serve/serve.md`), and serves the
     /// sockets until its answer is there.
     ///
     /// # Errors

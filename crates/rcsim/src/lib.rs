@@ -158,7 +158,7 @@ pub mod prelude {
     };
 }
 
-/// Reads a scenario from JSON (`docs/scenario-format.md`).
+/// Reads a scenario from JSON (`docs/reference/scenarios/scenario-format.md`).
 ///
 /// # Errors
 /// [`Error::Scenario`] lists everything that is wrong with it, with positions.

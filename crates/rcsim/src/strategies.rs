@@ -17,7 +17,7 @@
 //!
 //! The strategies also work in `proptest!`, where [`hold`] runs a case.
 //!
-//! A failing case shrinks to few actions on a small cluster (`docs/library.md`). It is saved, and while the variable
+//! A failing case shrinks to few actions on a small cluster (`docs/reference/library.md`). It is saved, and while the variable
 //! `RCSIM_CASE` has its path, every strategy for a [`Case`] gives only that one.
 
 mod case;

@@ -1,6 +1,6 @@
 //! No false alarms: scenarios drawn from all keys of the schema give no panic, and no finding without a name.
 //!
-//! `docs/invariants.md` has the command for a long sweep.
+//! `docs/catalogue/invariants.md` has the command for a long sweep.
 
 mod alarms;
 mod commands;

@@ -192,7 +192,7 @@ fn explain_handling(bug: &Bug, line: &mut dyn FnMut(&str, &str)) {
         line("Steps and cause:", &format!("upstream/{}.md", report.name));
     }
     if bug.is_weakness() {
-        line("More:", &format!("docs/known-weaknesses.md, W-{}", bug.id));
+        line("More:", &format!("docs/catalogue/known-weaknesses.md, W-{}", bug.id));
     }
 }
 

@@ -191,7 +191,7 @@ fn invariants() -> Vec<ListEntry> {
         let weaknesses: Vec<&str> = weaknesses.iter().map(String::as_str).collect();
         let more = format!(
             "Kind:             {}\nCost of checking: grows with {}\nBased on rules:   {}\nKnown weaknesses: {}\n\
-             Exemptions:       {}\nMore:             docs/invariants.md#{}",
+             Exemptions:       {}\nMore:             docs/catalogue/invariants.md#{}",
             invariant.kind.name(),
             invariant.cost.sentence(),
             none_or(invariant.rules),

@@ -51,7 +51,7 @@ pub(crate) fn in_full(rule: &RuleInfo) -> String {
          Protects invariants: {protects}\n\
          Absence is detected: {}\n\
          See what breaks:     rcsim ablate {name}\n\
-         More:                docs/ablation.md\n",
+         More:                docs/reference/sweeps/ablation.md\n",
         missed(rule.rule)
     )
 }

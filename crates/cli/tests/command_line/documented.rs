@@ -66,5 +66,5 @@ fn the_first_steps_of_the_readme_run_as_they_stand() {
 #[test]
 #[ignore = "slow"]
 fn the_pages_about_findings_run_as_they_stand() {
-    follow("docs/explore.md", None);
+    follow("docs/reference/sweeps/explore.md", None);
 }

@@ -1,4 +1,4 @@
-//! Tests of the exit codes in `docs/exit-codes.md`, except 4 and 70, which require a bug in rcsim.
+//! Tests of the exit codes in `docs/reference/exit-codes.md`, except 4 and 70, which require a bug in rcsim.
 
 use crate::binary::{CommandOutput, rcsim, run_text, scratch};
 

@@ -5,7 +5,7 @@ use std::fmt::Write;
 use crate::binary::{command, rcsim, rcsim_reading};
 
 /// The page with the course for readers without rcsim.
-const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/course.md");
+const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/catalogue/course.md");
 
 const HEAD: &str = "\
 # How Redis Cluster works
@@ -13,9 +13,9 @@ const HEAD: &str = "\
 Each of these fifteen lessons is a simulated run that pauses at the important moments, to show what has happened and
 what the nodes believe. In a terminal, `rcsim learn` also lets you answer questions, go back, ask why something
 happened, and break the cluster yourself. The nodes behave like Redis 7.0.15, and
-[later versions](rules/20-later-versions.md) differ in details.
+[later versions](../rules/20-later-versions.md) differ in details.
 
-The lessons are ordinary [scenarios](../scenarios/course) with the key [`lesson`](scenario-reference.md#lesson-step).
+The lessons are ordinary [scenarios](../../scenarios/course) with the key [`lesson`](scenario-reference.md#lesson-step).
 
 <!-- Written by a test: RCSIM_BLESS=1 scripts/test.sh learning -->
 

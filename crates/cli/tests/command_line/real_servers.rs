@@ -87,7 +87,10 @@ fn real_and_simulated_servers_do_what_the_first_example_says() {
     if is_run_for_other_program() {
         return;
     }
-    let page = fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/mixed-clusters.md"));
+    let page = fs::read_to_string(concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/../../docs/reference/serve/mixed-clusters.md"
+    ));
     let page = page.expect("the page is there");
     let block = page.split("```").nth(1).and_then(|block| block.strip_prefix("text\n")).expect("an example");
     let first = free_ports(PORTS);

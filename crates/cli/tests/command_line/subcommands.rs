@@ -1,4 +1,4 @@
-//! Generates `docs/subcommands.md` from the help. `RCSIM_BLESS=1` renews it.
+//! Generates `docs/reference/subcommands.md` from the help. `RCSIM_BLESS=1` renews it.
 
 use std::path::Path;
 
@@ -13,20 +13,24 @@ const HEAD: &str = "# Subcommands
 ";
 
 /// The page that describes a command, if its help is not all.
-fn page_of(name: &str) -> Option<&str> {
+fn page_of(name: &str) -> Option<&'static str> {
     match name {
-        "test" | "serve" | "test-client" | "lab" | "explain" | "explore" | "doctor" => Some(name),
-        "learn" => Some("course"),
-        "grade" => Some("guides/teach-a-class"),
-        "run" => Some("start/first-run"),
-        "check" | "schema" => Some("scenario-format"),
-        "cli" => Some("operator"),
-        "shrink" | "compare" | "pin" | "merge" => Some("explore"),
-        "diff" => Some("explain"),
-        "model-check" => Some("exhaustive"),
-        "bugs" => Some("known-weaknesses"),
-        "rules" | "ablate" => Some("ablation"),
-        "plan" => Some("search"),
+        "test" => Some("../guides/test"),
+        "test-client" => Some("../guides/test-client"),
+        "serve" => Some("serve/serve"),
+        "lab" => Some("lab"),
+        "doctor" => Some("doctor"),
+        "learn" => Some("../catalogue/course"),
+        "grade" => Some("../guides/teach-a-class"),
+        "run" => Some("../start/first-run"),
+        "check" | "schema" => Some("scenarios/scenario-format"),
+        "cli" => Some("scenarios/operator"),
+        "explore" | "shrink" | "compare" | "pin" | "merge" => Some("sweeps/explore"),
+        "explain" | "diff" => Some("explain"),
+        "model-check" => Some("sweeps/exhaustive"),
+        "bugs" => Some("../catalogue/known-weaknesses"),
+        "rules" | "ablate" => Some("sweeps/ablation"),
+        "plan" => Some("sweeps/search"),
         "bench" => Some("performance"),
         _ => None,
     }
@@ -48,7 +52,7 @@ fn the_page_lists_the_commands_of_the_help() {
     let groups = lines.skip_while(|line| !line.starts_with("Usage:")).skip(1);
     let list: String = groups.take_while(|line| !line.starts_with("`rcsim help")).map(markdown).collect();
     assert!(list.starts_with("\n## Test your code\n\n* [`test`]"), "{list}");
-    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/subcommands.md");
+    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/reference/subcommands.md");
     assert_golden(page, &format!("{HEAD}{list}"));
 }
 

@@ -136,7 +136,8 @@ fn a_wrong_order_is_told_what_is_wrong() {
 
 #[test]
 fn the_manual_has_every_order() {
-    let manual = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/serve.md"));
+    let manual =
+        std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/reference/serve/serve.md"));
     let manual = manual.expect("it is committed");
     for word in Change::ROWS.iter().map(|it| it.word).chain(Order::ROWS.iter().map(|it| it.word)) {
         let word = word.to_lowercase();

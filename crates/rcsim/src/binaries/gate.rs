@@ -14,7 +14,7 @@ use rcsim_scenario::Scenario;
 
 use super::{Error, Servers};
 
-/// Runs the same plans on a patched build and on its base, and fails only on what the patch adds (`docs/gate.md`).
+/// Runs the same plans on a patched build and on its base, and fails only on what the patch adds (`docs/reference/binaries/gate.md`).
 /// Unlike the rest of the library, it starts threads, and reads the real clock for its budget.
 ///
 /// ```no_run

@@ -1,7 +1,7 @@
 //! The known bugs of real servers. Each has one record in this crate's folder `bugs`, which is the source for `rcsim bugs`,
 //! `rcsim lookup`, the manual's lists, and the releases in which a weakness may explain a finding.
 //!
-//! `docs/extending.md` describes the keys of a record. Records are part of every package, so the steps that reproduce a
+//! `docs/internals/extending.md` describes the keys of a record. Records are part of every package, so the steps that reproduce a
 //! bug are not in them, but in the repository's folder `upstream`.
 
 mod observed;
@@ -26,9 +26,9 @@ pub struct Bug {
     pub aliases: Vec<&'static str>,
     /// A short description.
     pub title: &'static str,
-    /// Its heading in `docs/known-weaknesses.md`, if it is a known weakness.
+    /// Its heading in `docs/catalogue/known-weaknesses.md`, if it is a known weakness.
     pub topic: Option<&'static str>,
-    /// Its description in Markdown, with links relative to `docs`; may be empty.
+    /// Its description in Markdown, with links relative to `docs/catalogue`; may be empty.
     pub text: &'static str,
     /// Its effect in a few words, for the tables of `upstream/README.md`.
     pub effect: Option<&'static str>,

@@ -54,7 +54,7 @@ pub struct InvariantInfo {
     pub effect: &'static str,
     /// The events from which `rcsim explain` starts.
     pub evidence: Evidence,
-    /// Its heading in `docs/invariants.md`, which others may share.
+    /// Its heading in `docs/catalogue/invariants.md`, which others may share.
     pub section: &'static str,
     /// Its paragraphs on that page, in Markdown, without its id and name.
     pub manual: &'static str,

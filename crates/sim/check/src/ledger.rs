@@ -97,7 +97,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
 };
 
 const MANUAL: &str = "\
-* (a) An acknowledged write is lost only for one of the [allowed causes](clients.md#causes-of-lost-writes).
+* (a) An acknowledged write is lost only for one of the [allowed causes](../reference/scenarios/clients.md#causes-of-lost-writes).
 * (b) A CLUSTER FAILOVER without FORCE or TAKEOVER loses no write if both nodes keep running, unless the master has
   already given up the failover ([W-X-14](known-weaknesses.md#W-X-14)).
 * (c) A slot migration loses no write unless there is a crash, a failover or a failed MIGRATE. With MIGRATESLOTS it

@@ -78,7 +78,7 @@ never a part of a transaction.
 | a snapshot | all from before its start |
 
 With `rdb-del-sync-files`, a master without persistence deletes its snapshot after a full sync from the disk
-([CF-40](rules/18-configuration.md#CF-40)). It may then restart empty, until it saves a snapshot for another reason.
+([CF-40](../rules/18-configuration.md#CF-40)). It may then restart empty, until it saves a snapshot for another reason.
 A snapshot that it saves before the deletion, for example by `SAVE` during the transfer, does not count: it has the
 same file name, and is deleted instead. rcsim infers the deletion from the settings, so a snapshot that is missing for
 another reason passes too.

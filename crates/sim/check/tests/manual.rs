@@ -27,12 +27,12 @@ fn read(path: &Path) -> String {
 
 #[test]
 fn the_pages_have_what_the_records_say() {
-    let topics = read(&path("docs/known-weaknesses.md"));
+    let topics = read(&path("docs/catalogue/known-weaknesses.md"));
     for topic in bugs().filter_map(|bug| bug.topic) {
         assert!(topics.contains(&format!("{START}{topic} -->")), "known-weaknesses.md has no topic {topic}");
     }
     let reports = reports().map(|(_, report)| path(&format!("upstream/{}.md", report.name)));
-    for page in reports.chain(["docs/known-weaknesses.md", "upstream/README.md"].map(path)) {
+    for page in reports.chain(["docs/catalogue/known-weaknesses.md", "upstream/README.md"].map(path)) {
         let fill = |piece: &str| {
             let Some((before, rest)) = piece.split_once(START) else { return piece.to_owned() };
             let (name, _) = rest.split_once(" -->").expect("the comment ends");
@@ -130,7 +130,7 @@ fn unscripted_row(bug: &Bug) -> Option<String> {
         Demonstration::Not(why) => format!("none; {why}"),
     };
     Some(format!(
-        "[{0}](../docs/known-weaknesses.md#{0}) | {1} | {scenario}",
+        "[{0}](../docs/catalogue/known-weaknesses.md#{0}) | {1} | {scenario}",
         bug.code(),
         bug.effect.filter(|_| bug.report.is_none())?
     ))

@@ -6,7 +6,7 @@
 //!
 //! An item is one popped event with the events that it causes. All queues must return the same events in the same
 //! order, so a checksum is compared at the start. The choice is explained in
-//! `docs/decisions/001-event-queue.md`.
+//! `docs/internals/decisions/001-event-queue.md`.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;

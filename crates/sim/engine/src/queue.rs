@@ -3,7 +3,7 @@
 //! The sequence number counts pushes, so events with the same time are popped in the order of their pushes. The order
 //! does not depend on capacity or addresses; tests compare it with a sorted list.
 //!
-//! Implementation (the reasons are in `docs/decisions/001-event-queue.md`): time is divided into buckets of 2^16 ns
+//! Implementation (the reasons are in `docs/internals/decisions/001-event-queue.md`): time is divided into buckets of 2^16 ns
 //! (66 us). Events are stored in three places:
 //!
 //! ```text

@@ -93,7 +93,7 @@ impl LinkBacklog {
     pub const SMALLEST: u64 = 1_000_000;
 }
 
-/// An item of `docs/differences.md`, with the first occasion on which a run has touched it.
+/// An item of `docs/reference/differences.md`, with the first occasion on which a run has touched it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum KnownDifference {
     /// A node deleted data of real size in no time, because their slots were not its own.

@@ -37,7 +37,7 @@ pub struct Finding {
     pub places: Vec<Place>,
     /// The expected and the actual state, in one or two sentences.
     pub text: String,
-    /// The known weakness of real servers that explains it, by its entry in `docs/known-weaknesses.md` (`EL-05`).
+    /// The known weakness of real servers that explains it, by its entry in `docs/catalogue/known-weaknesses.md` (`EL-05`).
     pub known_as: Option<&'static str>,
     /// The last events before it, oldest first. They need not be its cause.
     pub led_by: Vec<Record>,

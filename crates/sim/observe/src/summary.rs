@@ -46,7 +46,7 @@ impl Verdict {
         }
     }
 
-    /// The exit code of the command (`docs/exit-codes.md`).
+    /// The exit code of the command (`docs/reference/exit-codes.md`).
     pub const fn exit_code(self) -> u8 {
         match self {
             Verdict::Passed => 0,

@@ -1,4 +1,4 @@
-//! The limits of a scenario's size (`docs/limits.md`), and a reader of files that keeps the first of them.
+//! The limits of a scenario's size (`docs/reference/limits.md`), and a reader of files that keeps the first of them.
 
 use std::io::{self, Read};
 

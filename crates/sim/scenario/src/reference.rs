@@ -1,4 +1,4 @@
-//! `docs/scenario-reference.md`, written from the table of the format.
+//! `docs/catalogue/scenario-reference.md`, written from the table of the format.
 
 use std::fmt::Write;
 
@@ -11,7 +11,7 @@ const HEAD: &str = "\
 
 <!-- Written by a test: RCSIM_BLESS=1 cargo test -p rcsim-scenario generated -->
 
-These are all the keys of a [scenario](scenario-format.md), each with its [type](scenario-format.md#values) and default in
+These are all the keys of a [scenario](../reference/scenarios/scenario-format.md), each with its [type](../reference/scenarios/scenario-format.md#values) and default in
 brackets. `rcsim schema` prints an example of each, and `rcsim lookup` explains an error code such as `RC0101`.
 ";
 
@@ -122,12 +122,12 @@ fn kind(key: &Key) -> String {
 /// The page that explains the words of a key.
 fn elsewhere(key: &str) -> Option<&'static str> {
     match key {
-        "workload" => Some("[workload](clients.md#workloads)"),
-        "spread" => Some("[word](clients.md#keys)"),
-        "pacing" => Some("[word](clients.md#pacing)"),
-        "profile" => Some("[profile](clients.md#profiles)"),
-        "version" => Some("[version](scenario-format.md#versions)"),
-        "because" => Some("[cause](clients.md#causes-of-lost-writes)"),
+        "workload" => Some("[workload](../reference/scenarios/clients.md#workloads)"),
+        "spread" => Some("[word](../reference/scenarios/clients.md#keys)"),
+        "pacing" => Some("[word](../reference/scenarios/clients.md#pacing)"),
+        "profile" => Some("[profile](../reference/scenarios/clients.md#profiles)"),
+        "version" => Some("[version](../reference/scenarios/scenario-format.md#versions)"),
+        "because" => Some("[cause](../reference/scenarios/clients.md#causes-of-lost-writes)"),
         _ => None,
     }
 }
@@ -172,14 +172,14 @@ fn kind_text(kind: &ValueKind) -> String {
         ValueKind::Finding => "finding name".to_owned(),
         ValueKind::Weakness => "weakness or finding name".to_owned(),
         ValueKind::Safeguard => "safeguard names".to_owned(),
-        ValueKind::Target(_) => "[target](scenario-format.md#targets)".to_owned(),
+        ValueKind::Target(_) => "[target](../reference/scenarios/scenario-format.md#targets)".to_owned(),
         ValueKind::Messages => "bus message type, or a list of them".to_owned(),
         ValueKind::Traffic => {
             let words: Vec<String> = Traffic::all().map(|traffic| format!("`{}`", traffic.word())).collect();
             format!("{}, or a list of them", words.join(", "))
         }
         ValueKind::Anchor => "action name or entry id, optionally after `end-of:`".to_owned(),
-        ValueKind::Settings => "[settings](scenario-format.md#settings)".to_owned(),
+        ValueKind::Settings => "[settings](../reference/scenarios/scenario-format.md#settings)".to_owned(),
         ValueKind::Variables => "object of texts".to_owned(),
         ValueKind::Slots => "slots".to_owned(),
         ValueKind::OwnSlots => "slots or `none`".to_owned(),

@@ -1,4 +1,4 @@
-//! The adapter's process, and the line protocol that it speaks (`docs/adapters.md`).
+//! The adapter's process, and the line protocol that it speaks (`docs/reference/adapters.md`).
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io::{BufRead, BufReader, Read, Write};

@@ -1,5 +1,5 @@
 //! Visits every state of a small election: a master has failed, its two replicas are candidates, and the other masters
-//! vote. `docs/exhaustive.md` lists the assumptions.
+//! vote. `docs/reference/sweeps/exhaustive.md` lists the assumptions.
 //!
 //! This crate has no model of the election. Each decision is made by the node's own cluster protocol
 //! ([`rcsim_node::stepwise`]), once for each state and input; the search then combines the remembered results.

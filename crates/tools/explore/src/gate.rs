@@ -1,5 +1,5 @@
 //! The gate for a patch: runs the plan of each seed on a patched build and on its base, and fails only on what the
-//! patch adds (`docs/gate.md`).
+//! patch adds (`docs/reference/binaries/gate.md`).
 //!
 //! | Module | Contents |
 //! |---|---|

@@ -288,7 +288,7 @@ impl RunConclusion {
         }
     }
 
-    /// The exit code of the command (`docs/exit-codes.md`).
+    /// The exit code of the command (`docs/reference/exit-codes.md`).
     pub const fn exit_code(self) -> u8 {
         match self {
             RunConclusion::Judged(verdict) => verdict.exit_code(),

@@ -206,7 +206,7 @@ export interface Finding {
   t: number;
   id: string;
   text: string;
-  /** Its entry in docs/known-weaknesses.md. */
+  /** Its entry in docs/catalogue/known-weaknesses.md. */
   known: string | null;
   /** The event by which that weakness explains it. */
   cause: string | null;

@@ -246,7 +246,7 @@ function drawFindings(parent, { run, seek, ask }) {
     const item = add(list, "li");
     addButton(item, clock(finding.t), () => seek(finding.t), { title: "Go to this moment" });
     item.append(` ${finding.id}: ${finding.text}`);
-    if (finding.known) add(item, "small", {}, ` A known weakness of Redis: W-${finding.known} in docs/known-weaknesses.md`);
+    if (finding.known) add(item, "small", {}, ` A known weakness of Redis: W-${finding.known} in docs/catalogue/known-weaknesses.md`);
     if (finding.cause) add(item, "small", {}, `; ${finding.cause}`);
     if (finding.crash) add(item, "pre", {}, finding.crash.join("\n"));
   }

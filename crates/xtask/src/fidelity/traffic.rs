@@ -2,7 +2,7 @@
 //!
 //! At NT 1000 the rate depends on single milliseconds: a PING is due when the last PONG is more than NT/2 old (CR-6.3).
 //! That is just so at the fifth tick after a PING; if the PONG was a little late, the PING waits for the sixth. That is why the default
-//! network has the round trips of the measured clusters (docs/decisions/008-the-default-network.md).
+//! network has the round trips of the measured clusters (docs/internals/decisions/008-the-default-network.md).
 
 use rcsim_engine::Nanos;
 use rcsim_scenario::Scenario;

@@ -1,4 +1,4 @@
-//! The meanings of the exit codes (`docs/exit-codes.md`).
+//! The meanings of the exit codes (`docs/reference/exit-codes.md`).
 
 use rcsim_observe::Verdict;
 use rcsim_report::verdict_word;

@@ -32,7 +32,7 @@ pub(super) fn words() -> Vec<Meaning> {
         );
     }
     for (word, clause) in rcsim_app_test::fault_clauses() {
-        let text = format!("In such a run, {clause} request.\n\nMore: docs/test.md\n");
+        let text = format!("In such a run, {clause} request.\n\nMore: docs/guides/test.md\n");
         words.push(Meaning::new(word, "a fault of `rcsim test`", &text));
     }
     words.extend(situations());
@@ -41,7 +41,7 @@ pub(super) fn words() -> Vec<Meaning> {
 
 pub(super) fn situations() -> impl Iterator<Item = Meaning> {
     Situation::all().iter().map(|situation| {
-        let text = format!("{}\n\nMore: docs/test-client.md\n", situation.description);
+        let text = format!("{}\n\nMore: docs/guides/test-client.md\n", situation.description);
         Meaning::new(situation.name, "a situation of `rcsim test-client`", &text)
     })
 }

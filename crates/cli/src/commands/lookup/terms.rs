@@ -26,18 +26,18 @@ macro_rules! page {
     };
 }
 
-const REPORTS: Page = page!("exit-codes.md");
-const SEARCH: Page = page!("test.md");
-const CLIENT_SUITE: Page = page!("test-client.md");
+const REPORTS: Page = page!("reference/exit-codes.md");
+const SEARCH: Page = page!("guides/test.md");
+const CLIENT_SUITE: Page = page!("guides/test-client.md");
 
 const TABLES: [Table; 8] = [
-    Table { page: page!("glossary.md"), heading: "Term", kind: "a term of rcsim" },
+    Table { page: page!("concepts/glossary.md"), heading: "Term", kind: "a term of rcsim" },
     Table { page: REPORTS, heading: "Row", kind: "a row of a report's summary" },
     Table { page: REPORTS, heading: "Cause in JSON", kind: "a reason why slots are not served" },
     Table { page: SEARCH, heading: "Outcome", kind: "an outcome of `rcsim test`" },
     Table { page: SEARCH, heading: "Column", kind: "a column of `rcsim test`" },
     Table {
-        page: page!("test-outcomes.md"),
+        page: page!("reference/programs/test-outcomes.md"),
         heading: "Rule",
         kind: "a rule by which `rcsim test` judges a run",
     },
@@ -80,7 +80,7 @@ pub(super) fn scenario_keys() -> Vec<Meaning> {
     for (object, definition) in schema["$defs"].as_object().into_iter().flatten() {
         for (key, property) in definition["properties"].as_object().into_iter().flatten() {
             let Some(text) = property["description"].as_str() else { continue };
-            let text = format!("{}\n\nMore: docs/scenario-reference.md\n", without_markup(text));
+            let text = format!("{}\n\nMore: docs/catalogue/scenario-reference.md\n", without_markup(text));
             keys.push(Meaning::new(key, &format!("a key in scenario files ({object})"), &text));
         }
     }

@@ -5,7 +5,7 @@ mod golden_file;
 
 use super::*;
 
-const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../docs/invariants.md");
+const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../docs/catalogue/invariants.md");
 const BEGIN: &str = "<!-- Generated from the checkers: RCSIM_BLESS=1 cargo test -p rcsim-check manual -->\n";
 const END: &str = "<!-- End of the generated part -->\n";
 
@@ -31,7 +31,7 @@ fn ids_count_up_and_every_invariant_cites_a_rule() {
 
 #[test]
 fn the_manual_describes_each_invariant() {
-    let page = include_str!("../../../../../docs/invariants.md");
+    let page = include_str!("../../../../../docs/catalogue/invariants.md");
     let mut renewed = String::new();
     let mut rest = page;
     for part in [sections(FindingKind::Safety), sections(FindingKind::Liveness), single_nodes()] {

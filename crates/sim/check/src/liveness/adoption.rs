@@ -47,7 +47,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
 const MANUAL: &str = "\
 A master with slots whose replicas have all failed gets one from another master, if some master has more than
 `cluster-migration-barrier`. The limit is **that of L2, plus 5 s, two cron periods and one heartbeat round**. A replica
-has to migrate if its own view selects it ([RM-5](rules/12-replica-migration.md#RM-5)), but never migrates if its master
+has to migrate if its own view selects it ([RM-5](../rules/12-replica-migration.md#RM-5)), but never migrates if its master
 has failed or has no address. No replica migrates twice in a row, unless another replica of its new master has come back
 or joined it (`spare-again`).";
 

@@ -34,7 +34,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
 const MANUAL: &str = "\
 All nodes agree on the slot owners within **one heartbeat round, plus one for each new owner**. The new owners are the
 masters that own slots which an out-of-date node still claims. Each takes a round because a heartbeat is answered with
-only one UPDATE ([PK-16.2](rules/06-packets.md#PK-16)). Every slot on which the views differ needs its own explanation.
+only one UPDATE ([PK-16.2](../rules/06-packets.md#PK-16)). Every slot on which the views differ needs its own explanation.
 A node need not learn of an owner that fell silent before its claim was heard (`silent-owner`).";
 
 #[derive(Clone, Default)]

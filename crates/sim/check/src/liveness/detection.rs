@@ -47,11 +47,11 @@ When a node dies silently, every connected node flags it as PFAIL within **1.5 n
 plus one round trip**. Once a majority of the masters with slots has done so, FAIL follows within **two node timeouts or
 one heartbeat round, whichever is shorter**.
 
-The FAIL message is sent only once, and gossip has no time limit ([GS-2](rules/05-gossip.md#GS-2),
-[GS-5](rules/05-gossip.md#GS-5)). So a node is exempt if an event, such as a broken link or its restart, kept that
+The FAIL message is sent only once, and gossip has no time limit ([GS-2](../rules/05-gossip.md#GS-2),
+[GS-5](../rules/05-gossip.md#GS-5)). So a node is exempt if an event, such as a broken link or its restart, kept that
 message from it (`missed-fail-message`). During a manual failover, a master does not check whether the replica that is
 taking over still responds. If that replica dies, the master's limit starts when it gives up the failover
-([CR-6.4](rules/04-handshake-and-cron.md#CR-6)).";
+([CR-6.4](../rules/04-handshake-and-cron.md#CR-6)).";
 
 /// The flag that a dead node must get next; also the detail of a violation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

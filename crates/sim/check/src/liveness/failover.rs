@@ -65,14 +65,14 @@ get a new owner. The limit is **that of L3, plus the election delay, plus the el
 at least 4 s.
 
 A replica must not consider its data too old if `cluster-replica-validity-factor` is 0. Nor may it if its replication
-link came up or went down within the [allowed age](rules/10-election.md#EL-5) plus one node timeout
-([EL-3](rules/10-election.md#EL-3)), unless it has since restarted or got another master. A link that is up at time 0
+link came up or went down within the [allowed age](../rules/10-election.md#EL-5) plus one node timeout
+([EL-3](../rules/10-election.md#EL-3)), unless it has since restarted or got another master. A link that is up at time 0
 counts as having come up when it last delivered data, which for a binary is during
-[the warm-up](simulated-machine.md#time-0). A missing failover counts as a known weakness only if every replica has an
+[the warm-up](../reference/programs/simulated-machine.md#time-0). A missing failover counts as a known weakness only if every replica has an
 obstacle, such as old data ([W-EL-11](known-weaknesses.md#W-EL-11)) or a missed epoch of its master
 ([W-EL-05](known-weaknesses.md#W-EL-05)).
 
-No failover is required if the cluster has only two masters with slots ([FD-17](rules/07-failure-detection.md#FD-17)),
+No failover is required if the cluster has only two masters with slots ([FD-17](../rules/07-failure-detection.md#FD-17)),
 or if after CLUSTER FORGET too few masters know the replica or can mark its master FAIL. A replica that joins the
 cluster after its master has failed never learns the slots, and is exempt (`late-replica`).";
 

@@ -51,12 +51,12 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
 const MANUAL: &str = "\
 Within **one heartbeat round**, node A knows node B if and only if B knows A. In the same time, nodes stop treating an
 ID as healthy if a process with a new ID answers at its address. Since Valkey 8.1, a node that is known only one way
-gets another MEET ([DV-9](rules/20-later-versions.md#DV-9)), so such a pair gets five more [handshake
-timeouts](rules/04-handshake-and-cron.md#HS-8) and another round (`meet-is-repeated`). If no node that B knows can
+gets another MEET ([DV-9](../rules/20-later-versions.md#DV-9)), so such a pair gets five more [handshake
+timeouts](../rules/04-handshake-and-cron.md#HS-8) and another round (`meet-is-repeated`). If no node that B knows can
 introduce A, membership may stay one-sided after CLUSTER RESET (`reset`) or a change of address (`lost-address`).
 
 Unfinished handshakes disappear within **the node timeout (but at least 1 s) plus one cron period**
-([HS-8](rules/04-handshake-and-cron.md#HS-8)). rcsim allows another 0.5 s for short blocking calls, and restarts this
+([HS-8](../rules/04-handshake-and-cron.md#HS-8)). rcsim allows another 0.5 s for short blocking calls, and restarts this
 limit after the process has stalled or loaded data.";
 
 /// The detail of a violation in which the second node does not know the first.

@@ -39,8 +39,8 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
 const MANUAL: &str = "\
 If every slot has a running owner, every node on the majority side reports `cluster_state:ok` within **the limit of L1,
 plus the node timeout (at least 2 s, at most 5 s), plus one cron period**. The second term covers the longer of a
-master's two delays, after a start ([ST-2](rules/08-cluster-state.md#ST-2)) and after rejoining the majority
-([ST-7](rules/08-cluster-state.md#ST-7)). A running master may stay flagged FAIL until the limit of [L5](#L5), so the
+master's two delays, after a start ([ST-2](../rules/08-cluster-state.md#ST-2)) and after rejoining the majority
+([ST-7](../rules/08-cluster-state.md#ST-7)). A running master may stay flagged FAIL until the limit of [L5](#L5), so the
 sum begins with that limit if it is longer than L1's.";
 
 #[derive(Clone, Default)]

@@ -44,7 +44,7 @@ plus one heartbeat round**.
 
 Only a PONG clears the flag, and gossip from nodes that have cleared theirs can postpone the PING. In that case L5 and
 L2 get one more heartbeat round (`ping-put-off`), except in Valkey 9, which ignores such gossip
-([DV-101](rules/20-later-versions.md#DV-101)).";
+([DV-101](../rules/20-later-versions.md#DV-101)).";
 
 #[derive(Clone, Default)]
 pub(crate) struct Unfail {

@@ -46,7 +46,7 @@ A node learns of a new member only through an administrator's CLUSTER MEET, or t
 trusts. A Valkey node trusts the sender of a MEET even before their handshake is complete. After CLUSTER FORGET, gossip
 does not add the node again until its ban ends, by the clock of the node that ran the command. The ban does not stop a
 real Valkey replica from adding a node that an open slot in its master's snapshot names
-([DV-104](rules/20-later-versions.md#DV-104)); rcsim accepts such an entry if it has no role yet. Each node ID belongs
+([DV-104](../rules/20-later-versions.md#DV-104)); rcsim accepts such an entry if it has no role yet. Each node ID belongs
 to at most one running process, although Redis does not enforce that ([W-HS-05](known-weaknesses.md#W-HS-05)).";
 
 /// How long a forgotten node is banned (GS-14), in ms by the clock of the node that forgot it.

@@ -41,12 +41,12 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
 
 const MANUAL: &str = "\
 On every node, the table of slot owners agrees with the slot bitmaps of the members, and only masters own slots. A node
-that sees a replica become a master no longer lists a master for it ([ND-7](rules/02-view.md#ND-7)). A Redis
+that sees a replica become a master no longer lists a master for it ([ND-7](../rules/02-view.md#ND-7)). A Redis
 master that becomes a replica closes its open slots; in Valkey they belong to the shard
-([DV-12](rules/20-later-versions.md#DV-12)).
+([DV-12](../rules/20-later-versions.md#DV-12)).
 
 In versions with shard IDs, slots do not lose their owner when it begins to follow its own replica
-([DV-8](rules/20-later-versions.md#DV-8)). This is checked only while the observing node is certain to know the shard
+([DV-8](../rules/20-later-versions.md#DV-8)). This is checked only while the observing node is certain to know the shard
 IDs of both. It must not have added a node or seen either of them change its role, and neither may have moved to another
 master or removed a node.";
 

@@ -30,7 +30,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
 
 const MANUAL: &str = "\
 No node sees a replication cycle, such as two nodes that are replicas of each other, for longer than one heartbeat
-round. A stale packet can create one for a moment ([PK-14](rules/06-packets.md#PK-14)).";
+round. A stale packet can create one for a moment ([PK-14](../rules/06-packets.md#PK-14)).";
 
 /// The detail of a violation: a member of the cycle.
 pub(crate) struct Replica(pub(crate) NodeIx);

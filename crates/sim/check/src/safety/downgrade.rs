@@ -36,7 +36,7 @@ younger one may not have arrived. A node that accepts a claim records its epoch,
 are no claim. In Valkey, the source of an atomic slot migration accepts its target's claim at any epoch.
 
 A server binary does not show the epoch of a demoted master that still has slots, so rcsim follows it from the packets.
-[If that fails](binaries.md#invariants-that-may-not-be-judged), an apparent violation is not judged.";
+[If that fails](../reference/binaries/binaries.md#invariants-that-may-not-be-judged), an apparent violation is not judged.";
 
 #[derive(Clone, Default)]
 pub(crate) struct Downgrade;

@@ -44,7 +44,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
 
 const MANUAL: &str = "\
 A replica delays its election by at least 1 s if a sibling has announced a higher replication offset
-([EL-6](rules/10-election.md#EL-6), [EL-7](rules/10-election.md#EL-7)). Valkey versions that scale this delay with the
+([EL-6](../rules/10-election.md#EL-6), [EL-7](../rules/10-election.md#EL-7)). Valkey versions that scale this delay with the
 node timeout may wait less. This is checked if the replica has read a packet from that sibling since the announcement,
 or if no fault can have held the announcement up.";
 

@@ -71,7 +71,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
 const MANUAL: &str = "\
 While a node runs, its epochs never decrease, except through CLUSTER RESET HARD, and its `configEpoch` is never greater
 than its `currentEpoch`. After a crash, only `currentEpoch` and a replica's `configEpoch` may fall back
-([BS-7](rules/04-handshake-and-cron.md#BS-7)). A restart never raises a replica's `configEpoch`.
+([BS-7](../rules/04-handshake-and-cron.md#BS-7)). A restart never raises a replica's `configEpoch`.
 
 An epoch that a master takes by a bump or after a collision must be greater than the last one in which it voted, because
 a candidate may have won that election.";

@@ -40,7 +40,7 @@ const MANUAL: &str = "\
 Two nodes with the same replication ID and offset have the same data. A replica's data results from a prefix of its
 master's writes, so its offset is never higher than the master's. For the comparison, all nodes report their data at the
 same offsets, in the event `stream-mark`. Keys whose TTL has passed are ignored, and so are stream consumers without
-pending entries ([DV-80](rules/20-later-versions.md#DV-80)).
+pending entries ([DV-80](../rules/20-later-versions.md#DV-80)).
 
 When two nodes differ, each differing slot needs its own explanation. To find those slots, rcsim needs both nodes at the
 same offset again. If that never happens, it reports the difference without a slot. Such a difference may hide others, so

@@ -36,7 +36,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
 
 const MANUAL: &str = "\
 A master with slots denies a vote only if its own state fails one of the checks of
-[EL-14](rules/10-election.md#EL-14), whatever reason it gives. A denial is left out if it may answer an earlier request,
+[EL-14](../rules/10-election.md#EL-14), whatever reason it gives. A denial is left out if it may answer an earlier request,
 or if the voter's table changes in the same iteration of its event loop. A server binary is believed if it calls the
 request's epoch too old.";
 

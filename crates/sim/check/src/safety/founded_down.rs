@@ -56,7 +56,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
 const MANUAL: &str = "\
 A node reports `cluster_state:fail` only while its own table gives a reason: it reaches no majority of the masters with
 slots, or it requires full coverage and a slot has no owner or one that is flagged FAIL
-([ST-3](rules/08-cluster-state.md#ST-3), [ST-5](rules/08-cluster-state.md#ST-5)). Without a reason, a replica may stay
+([ST-3](../rules/08-cluster-state.md#ST-3), [ST-5](../rules/08-cluster-state.md#ST-5)). Without a reason, a replica may stay
 down for five cron periods. A master gets the node timeout on top, but at least 2 s and at most 5 s, for the delays of
 [S22](#S22). Unlike [L2](#L2), this also holds while faults are active.";
 

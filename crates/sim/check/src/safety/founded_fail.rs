@@ -56,7 +56,7 @@ const MANUAL: &str = "\
 Every FAIL flag originates at a node that had itself flagged the failed node as PFAIL. That node also needs failure
 reports from a majority of the masters that own slots at that moment, none older than two node timeouts. Each FAIL
 message needs such a quorum at its sender. Since Valkey 8.1, a node that answers with an unexpected ID is flagged FAIL
-without a quorum ([DV-34](rules/20-later-versions.md#DV-34)).
+without a quorum ([DV-34](../rules/20-later-versions.md#DV-34)).
 
 Real servers also count masters without slots ([W-FD-01](known-weaknesses.md#W-FD-01)) and, for two node timeouts,
 masters that have become replicas ([W-X-8](known-weaknesses.md#W-X-8)). rcsim does not see when a master refreshes its

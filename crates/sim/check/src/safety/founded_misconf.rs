@@ -41,8 +41,8 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
 
 const MANUAL: &str = "\
 A master refuses writes with MISCONF after a failed save, but only until the next one succeeds
-([RB-3](rules/16-persistence-and-startup.md#RB-3)). It may take five cron periods longer. The other reason is an error of
-the AOF, which can outlast the disk's fault ([AO-11](rules/16-persistence-and-startup.md#AO-11)). So a process that has used
+([RB-3](../rules/16-persistence-and-startup.md#RB-3)). It may take five cron periods longer. The other reason is an error of
+the AOF, which can outlast the disk's fault ([AO-11](../rules/16-persistence-and-startup.md#AO-11)). So a process that has used
 an AOF is left out once its disk has had a fault.
 
 S39 is judged at the end of the run, and the finding names the time of the refusal. rcsim cannot see how a server binary

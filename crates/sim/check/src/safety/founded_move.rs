@@ -37,9 +37,9 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
 
 const MANUAL: &str = "\
 A node becomes a replica of another node by itself only if that node has taken the last slot of its shard
-([SO-9](rules/13-slot-ownership.md#SO-9), [MIG-6](rules/14-migration-and-redirection.md#MIG-6)), or is the master of its
-master ([SO-10](rules/13-slot-ownership.md#SO-10)). In Valkey, a shard without slots may also follow a master without
-slots ([DV-22](rules/20-later-versions.md#DV-22)). A node is believed if it names CLUSTER REPLICATE as its reason, and
+([SO-9](../rules/13-slot-ownership.md#SO-9), [MIG-6](../rules/14-migration-and-redirection.md#MIG-6)), or is the master of its
+master ([SO-10](../rules/13-slot-ownership.md#SO-10)). In Valkey, a shard without slots may also follow a master without
+slots ([DV-22](../rules/20-later-versions.md#DV-22)). A node is believed if it names CLUSTER REPLICATE as its reason, and
 [S23](#S23) judges replica migration.
 
 A server binary shows only the net changes of an iteration of its event loop, which may hide the reason. If rcsim sees no

@@ -40,7 +40,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
 };
 
 const MANUAL: &str = "\
-A shutdown pauses writes while it waits for replicas ([RB-7](rules/16-persistence-and-startup.md#RB-7)). If it fails or
+A shutdown pauses writes while it waits for replicas ([RB-7](../rules/16-persistence-and-startup.md#RB-7)). If it fails or
 is aborted, the master accepts writes again within five cron periods. At the end of the run, a master that has never begun
 a shutdown must accept writes too. A process is left out once it has had a CLIENT PAUSE, a manual failover or an atomic slot
 migration, because their pauses can overlap with that of the shutdown. [L7](#L7) judges the pause of a manual failover.";

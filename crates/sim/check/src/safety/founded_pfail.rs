@@ -25,7 +25,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
 
 const MANUAL: &str = "\
 A node flags a peer as PFAIL only after a whole node timeout of silence. Any packet proves that the peer is alive, even
-if its PONGs are missing ([FD-2](rules/07-failure-detection.md#FD-2)). A packet from the same millisecond as the PFAIL
+if its PONGs are missing ([FD-2](../rules/07-failure-detection.md#FD-2)). A packet from the same millisecond as the PFAIL
 does not count, because it may have been read afterwards.
 
 A server binary may be three cron periods early. Only PING, PONG and MEET count for it, and its PFAIL is not judged if

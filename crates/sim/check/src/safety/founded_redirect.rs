@@ -47,10 +47,10 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
 
 const MANUAL: &str = "\
 A node replies with MOVED only if its own table has another owner for the slot
-([RD-11](rules/14-migration-and-redirection.md#RD-11)), and with ASK only if it has marked the slot as migrating
-([RD-8](rules/14-migration-and-redirection.md#RD-8)). A master that imports the slot does not reply with MOVED after
-ASKING, not even within a transaction ([RD-9](rules/14-migration-and-redirection.md#RD-9),
-[RD-14](rules/14-migration-and-redirection.md#RD-14)).
+([RD-11](../rules/14-migration-and-redirection.md#RD-11)), and with ASK only if it has marked the slot as migrating
+([RD-8](../rules/14-migration-and-redirection.md#RD-8)). A master that imports the slot does not reply with MOVED after
+ASKING, not even within a transaction ([RD-9](../rules/14-migration-and-redirection.md#RD-9),
+[RD-14](../rules/14-migration-and-redirection.md#RD-14)).
 
 Only the replies to simulated clients are judged. A request is left out if the node's slots or its role changed while it
 was in flight, or if the process was paused or stalled. S36 does not check the address in the reply, whether the key of an

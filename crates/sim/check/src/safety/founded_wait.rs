@@ -50,7 +50,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
 
 const MANUAL: &str = "\
 A replica that has flagged its master FAIL asks for votes, unless that master has no slots, `cluster-replica-no-failover`
-is set, or its data may be [too old](rules/10-election.md#EL-5). The limit is **2 s, plus 1 s for each replica of that
+is set, or its data may be [too old](../rules/10-election.md#EL-5). The limit is **2 s, plus 1 s for each replica of that
 master, plus 0.5 s for each master with slots**. It counts from the FAIL, or from the time at which the replica may retry
 an earlier election. Unlike [L4](#L4), this also holds while faults are active, as long as the replica itself runs freely.";
 

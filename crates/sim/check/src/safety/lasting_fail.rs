@@ -50,7 +50,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
 const MANUAL: &str = "\
 A node that reads a PONG on its link to a peer clears that peer's FAIL flag. The only reason to keep it is that the peer
 is a master with slots, and the flag is at most two node timeouts old by the node's own clock
-([FD-14](rules/07-failure-detection.md#FD-14)). The limit is three cron periods longer, and uses the longest node timeout
+([FD-14](../rules/07-failure-detection.md#FD-14)). The limit is three cron periods longer, and uses the longest node timeout
 of the run. S37 is judged while a fault is active, and at the end of a run that is too short for [L5](#L5), which
 covers the time after the faults. Flags that were loaded from nodes.conf are left out.";
 

@@ -41,7 +41,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
 const MANUAL: &str = "\
 Only a master with slots votes, only in its current epoch, and only for a candidate that has asked in that epoch. The
 candidate's master must be flagged FAIL, unless the request is forced, as in a manual failover. The voter must know no
-owner with a newer epoch for any slot that the candidate claims ([EL-14](rules/10-election.md#EL-14)). A slot that
+owner with a newer epoch for any slot that the candidate claims ([EL-14](../rules/10-election.md#EL-14)). A slot that
 SETSLOT NODE assigned without an import is exempt for one heartbeat round (`unconfirmed-assignment`).";
 
 /// The detail of a vote for slots that have a newer owner.

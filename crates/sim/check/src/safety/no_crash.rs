@@ -27,14 +27,14 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
 
 const MANUAL: &str = "\
 A server does not die from a failed assertion or a signal, and does not hang until rcsim's watchdog kills it. A
-[sanitizer's report](instrumented-builds.md#sanitizers) counts as a crash, and so does a [binary](binaries.md#findings)
+[sanitizer's report](../reference/binaries/instrumented-builds.md#sanitizers) counts as a crash, and so does a [binary](../reference/binaries/binaries.md#findings)
 that sends a client invalid RESP. The finding names the assertion and its source line, or the signal and the running
 function, and `rcsim explore` groups crashes by these.
 
 Three kinds of crash do not count:
 
 * a crash that a `DEBUG` command asks for;
-* a replica that stops because it cannot write its AOF ([AO-11](rules/16-persistence-and-startup.md#AO-11));
+* a replica that stops because it cannot write its AOF ([AO-11](../rules/16-persistence-and-startup.md#AO-11));
 * an assertion that fails on a damaged `nodes.conf`, which violates [S15](#S15) instead.
 
 Where a real server is known to crash, a simulated node stops with the event `exited`. That counts as a crash only for

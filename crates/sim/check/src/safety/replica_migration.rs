@@ -55,9 +55,9 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
 const MANUAL: &str = "\
 A replica migrates only to a master that has had no working replica for 5 s. It leaves at least
 `cluster-migration-barrier` working replicas behind, none of them with a smaller node ID
-([RM-2](rules/12-replica-migration.md#RM-2), [RM-5](rules/12-replica-migration.md#RM-5),
-[RM-6](rules/12-replica-migration.md#RM-6)). It never migrates to a master that it has flagged FAIL
-([RM-4](rules/12-replica-migration.md#RM-4)), or if `cluster-allow-replica-migration` is off.";
+([RM-2](../rules/12-replica-migration.md#RM-2), [RM-5](../rules/12-replica-migration.md#RM-5),
+[RM-6](../rules/12-replica-migration.md#RM-6)). It never migrates to a master that it has flagged FAIL
+([RM-4](../rules/12-replica-migration.md#RM-4)), or if `cluster-allow-replica-migration` is off.";
 
 /// The history of one process's node table.
 #[derive(Clone, Default)]

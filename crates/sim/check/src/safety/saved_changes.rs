@@ -51,7 +51,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
 
 const MANUAL: &str = "\
 A node saves `nodes.conf` within three cron periods and a round trip after a change of roles, slot owners, open slots,
-members or its own config epoch ([BS-6](rules/04-handshake-and-cron.md#BS-6)). After a promotion, an epoch bump or
+members or its own config epoch ([BS-6](../rules/04-handshake-and-cron.md#BS-6)). After a promotion, an epoch bump or
 collision, or a claim that moves slots, the save includes an fsync. Valkey sometimes omits it for a promotion
 ([W-X-38](known-weaknesses.md#W-X-38)). Changes that real servers do not save, such as a node that gossip has added, are
 not checked.

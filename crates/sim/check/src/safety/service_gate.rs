@@ -62,11 +62,11 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
 const MANUAL: &str = "\
 A node that sees the cluster as down acknowledges no write. It reports `cluster_state:fail` within three cron periods
 after its own table shows no majority of reachable masters, or a slot owner flagged FAIL while full coverage is required
-([ST-3](rules/08-cluster-state.md#ST-3), [ST-5](rules/08-cluster-state.md#ST-5)).
+([ST-3](../rules/08-cluster-state.md#ST-3), [ST-5](../rules/08-cluster-state.md#ST-5)).
 
 A master keeps the state `fail` for 2 s after it has started and loaded its data
-([ST-2](rules/08-cluster-state.md#ST-2)). After rejoining the majority, it keeps it for the node timeout, but for at
-least 0.5 s and at most 5 s ([ST-7](rules/08-cluster-state.md#ST-7)). These delays may be up to three cron periods too
+([ST-2](../rules/08-cluster-state.md#ST-2)). After rejoining the majority, it keeps it for the node timeout, but for at
+least 0.5 s and at most 5 s ([ST-7](../rules/08-cluster-state.md#ST-7)). These delays may be up to three cron periods too
 short. If the delay after a start looks too short but a stall hides when it began, S22 is not judged.";
 
 /// The delay after a start, in ns (ST-2).

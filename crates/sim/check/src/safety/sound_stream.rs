@@ -23,7 +23,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
 };
 
 const MANUAL: &str = "\
-A replica can parse its master's stream, and no command in it fails ([RP-34](rules/15-replication.md#RP-34)). A real
+A replica can parse its master's stream, and no command in it fails ([RP-34](../rules/15-replication.md#RP-34)). A real
 replica only logs such an error, usually with `== CRITICAL ==`, and keeps its master's offset. rcsim records the event
 `replication-error`, but cannot judge a binary after `CONFIG SET loglevel nothing`.
 

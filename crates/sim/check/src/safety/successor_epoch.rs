@@ -39,7 +39,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
 
 const MANUAL: &str = "\
 The winner of an election takes that election's epoch as its config epoch, unless it already has a higher one
-([EL-18](rules/10-election.md#EL-18)). After CLUSTER FAILOVER TAKEOVER, the node's config epoch is not lower than its
+([EL-18](../rules/10-election.md#EL-18)). After CLUSTER FAILOVER TAKEOVER, the node's config epoch is not lower than its
 former master's.";
 
 /// The epoch of each process's last election.

@@ -29,7 +29,7 @@ const MANUAL: &str = "\
 other than `ERR`.
 
 This invariant and the next are judged at the end of a run, for the `command` and `session` entries that went to a
-[server binary](binaries.md). Other runs list no outcome for them.
+[server binary](../reference/binaries/binaries.md). Other runs list no outcome for them.
 
 rcsim follows a connection until its first subscription, `MONITOR`, `CLIENT REPLY` or
 replication command. An `UNBLOCKED` error, a push inside an array or `SCRIPT DEBUG` may shift the later replies of its

@@ -2,7 +2,7 @@
 //!
 //! A [`DiskRequest`] is a series of steps that run in order, up to the first that fails; its [`DiskAnswer`] has the
 //! result. The request says who blocks: the main thread, as inside `write(2)` and `fsync(2)`; a background thread; or a
-//! forked child. The reasons are in `docs/decisions/009-what-a-node-asks-of-its-disk.md`.
+//! forked child. The reasons are in `docs/internals/decisions/009-what-a-node-asks-of-its-disk.md`.
 //!
 //! There are no reads: the process is given the content of its disk when it starts.
 

@@ -87,7 +87,7 @@ pub(crate) fn syntax_error() -> Reply {
     Reply::err("syntax error")
 }
 
-/// The error for a command or an option that the real server has and the node lacks; `docs/commands.md` lists them.
+/// The error for a command or an option that the real server has and the node lacks; `docs/reference/commands.md` lists them.
 pub(crate) fn not_simulated(feature: impl std::fmt::Display) -> Reply {
     Reply::err(format_args!("{feature} is not simulated: start a real server for it"))
 }

@@ -1,4 +1,4 @@
-//! `docs/commands.md`: which commands and fields are missing or differ. The page is written from what the
+//! `docs/reference/commands.md`: which commands and fields are missing or differ. The page is written from what the
 //! node itself tells, and held by a test.
 
 use std::collections::BTreeMap;
@@ -12,11 +12,11 @@ use super::support::Bench;
 
 /// The fields that a server told of itself.
 const CAPTURED_INFO: &str = include_str!("../data/info-7.0.15.txt");
-const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../docs/commands.md");
+const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../docs/reference/commands.md");
 
 /// The commands that differ from those of real servers.
 const DIFFERENCES: &[(&str, &str)] = &[
-    ("acl", "A missing `aclfile` counts as an empty one ([CM-36](rules/17-commands.md#CM-36))."),
+    ("acl", "A missing `aclfile` counts as an empty one ([CM-36](../rules/17-commands.md#CM-36))."),
     (
         "auth",
         "A failure always gets its error reply, which Redis 7.4 and 8 omit while earlier replies are unsent.",
@@ -35,17 +35,17 @@ const DIFFERENCES: &[(&str, &str)] = &[
     ),
     (
         "debug",
-        "Only CLUSTERLINK, DIGEST, DIGEST-VALUE, DROP-CLUSTER-PACKET-FILTER, LOG, POPULATE, SET-ACTIVE-EXPIRE, SLEEP, HELP and [Valkey's debug switches](rules/20-later-versions.md#DV-127) exist. Any other subcommand is unknown.",
+        "Only CLUSTERLINK, DIGEST, DIGEST-VALUE, DROP-CLUSTER-PACKET-FILTER, LOG, POPULATE, SET-ACTIVE-EXPIRE, SLEEP, HELP and [Valkey's debug switches](../rules/20-later-versions.md#DV-127) exist. Any other subcommand is unknown.",
     ),
     (
         "dump",
-        "The [encoding](host-data.md#formats) of a list or HyperLogLog depends only on its content, not on the commands that built it. Compressed strings have different bytes, also in FUNCTION DUMP, but rcsim and real servers restore each other's payloads.",
+        "The [encoding](scenarios/host-data.md#formats) of a list or HyperLogLog depends only on its content, not on the commands that built it. Compressed strings have different bytes, also in FUNCTION DUMP, but rcsim and real servers restore each other's payloads.",
     ),
     (
         "flushall",
         "A client with CLIENT TRACKING gets the reply before the invalidation. Redis 7.4 and 8 send them the other way round.",
     ),
-    ("function", "LIST sorts libraries and functions by name ([CM-33](rules/17-commands.md#CM-33))."),
+    ("function", "LIST sorts libraries and functions by name ([CM-33](../rules/17-commands.md#CM-33))."),
     (
         "geosearch",
         "Without ASC or DESC, members come in the order of their scores, and COUNT with ANY takes the first of them. The same goes for the GEORADIUS commands. Real servers use a different order, also among members at equal distances.",
@@ -56,7 +56,7 @@ const DIFFERENCES: &[(&str, &str)] = &[
     ),
     (
         "hotkeys",
-        "It counts exactly, whereas Redis estimates the top keys. Only scripts can make a key hot by CPU ([DV-133](rules/20-later-versions.md#DV-133)).",
+        "It counts exactly, whereas Redis estimates the top keys. Only scripts can make a key hot by CPU ([DV-133](../rules/20-later-versions.md#DV-133)).",
     ),
     (
         "hpersist",
@@ -76,7 +76,7 @@ const DIFFERENCES: &[(&str, &str)] = &[
     ("scan", "The keys come in a different order."),
     (
         "script",
-        "There is no Lua debugger. Scripts have resource limits, and their duration is computed instead of measured ([CM-32](rules/17-commands.md#CM-32)).",
+        "There is no Lua debugger. Scripts have resource limits, and their duration is computed instead of measured ([CM-32](../rules/17-commands.md#CM-32)).",
     ),
     ("set", "With GET and a malformed digest, the only reply is an error. Redis 8.6 sends two replies."),
     (
@@ -172,12 +172,12 @@ fn missing_commands() -> BTreeMap<&'static str, Vec<Model>> {
 
 fn page() -> String {
     let mut text = "# Simulated Redis commands\n\n<!-- Written by a test: RCSIM_BLESS=1 cargo test -p rcsim-node page -->\n\n\
-        A simulated node has the commands and options of [the release that it models](scenario-format.md#versions), with the\n\
+        A simulated node has the commands and options of [the release that it models](scenarios/scenario-format.md#versions), with the\n\
         same flags, key specifications and ACL categories, apart from the exceptions below. Tests compare its replies word for\n\
-        word with a real server's, in [transcripts](../tests/data/golden/README.md) and for\n\
-        [random commands](trust.md#command-by-command).\n\n\
+        word with a real server's, in [transcripts](../../tests/data/golden/README.md) and for\n\
+        [random commands](../concepts/trust.md#command-by-command).\n\n\
         `rcsim cli lessons/hello -- -h n1 COMMAND LIST` prints all commands, and the rule book lists\n\
-        [what each version adds](rules/20-later-versions.md#commands). It also notes smaller differences, after the\n\
+        [what each version adds](../rules/20-later-versions.md#commands). It also notes smaller differences, after the\n\
         words *In rcsim*.\n\n\
         ## Different\n\n| Command | What differs |\n|---|---|\n"
         .to_owned();

@@ -2,7 +2,7 @@
 //!
 //! Each row contains: the rule, its name, what it ensures; the behaviour without it; the rules of `docs/rules` that
 //! define it; the invariants that it protects. If a rule is not a check that can be skipped, the decision is made
-//! differently without it. `docs/ablation.md` lists the observed effects.
+//! differently without it. `docs/reference/sweeps/ablation.md` lists the observed effects.
 
 use super::RuleInfo;
 

@@ -1,4 +1,4 @@
-//! Random commands from the command table of a server binary, on top of a drawn scenario (`docs/random-commands.md`).
+//! Random commands from the command table of a server binary, on top of a drawn scenario (`docs/reference/binaries/random-commands.md`).
 //!
 //! They have their own random stream, so another command table leaves the nodes, faults and operator commands of a seed as
 //! they are.

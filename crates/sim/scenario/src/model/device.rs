@@ -27,7 +27,7 @@ object! {
 
 impl Default for NetworkSpec {
     /// One way at least 100 us, in the mean 850 us, nothing lost, no limit. With these times simulated clusters send as
-    /// much as the measured ones, whose servers were busy (`docs/decisions/008-the-default-network.md`).
+    /// much as the measured ones, whose servers were busy (`docs/internals/decisions/008-the-default-network.md`).
     fn default() -> NetworkSpec {
         completed("{}")
     }

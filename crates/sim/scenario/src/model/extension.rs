@@ -1,6 +1,6 @@
 //! The actions that are newer than the released enum [`Action`](super::Action), which cannot get variants.
 //!
-//! This file has all that the scenario format needs to know of them. `docs/extending.md` has the steps for a new one.
+//! This file has all that the scenario format needs to know of them. `docs/internals/extending.md` has the steps for a new one.
 
 use super::{
     ActionKind, AuditDemand, AuditShutdown, CommandLine, FailoverOption, ProgramSpec, Session, Span, Target,

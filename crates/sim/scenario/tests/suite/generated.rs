@@ -18,7 +18,7 @@ fn the_committed_schema_is_the_generated_one() {
 
 #[test]
 fn the_committed_reference_is_the_generated_one() {
-    assert_golden(path("docs/scenario-reference.md"), &reference());
+    assert_golden(path("docs/catalogue/scenario-reference.md"), &reference());
 }
 
 #[test]

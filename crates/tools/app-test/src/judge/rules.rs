@@ -9,7 +9,7 @@ use crate::Outcome::{self, *};
 /// A row of the table.
 #[derive(Debug)]
 pub(super) struct Rule {
-    /// Its name in JSON. docs/test-outcomes.md lists them.
+    /// Its name in JSON. docs/reference/programs/test-outcomes.md lists them.
     pub(super) name: &'static str,
     /// All of these must hold. They are asked in this order, so one that needs a control run comes last.
     pub(super) facts: &'static [Fact],
@@ -146,7 +146,7 @@ mod tests {
 
     #[test]
     fn the_manual_lists_the_rules_in_their_order_with_their_outcomes() {
-        let page = include_str!("../../../../../docs/test-outcomes.md");
+        let page = include_str!("../../../../../docs/reference/programs/test-outcomes.md");
         let (rules, _) = page.split_once("## What the output decides").unwrap();
         let listed = rules.lines().filter_map(|line| {
             let (name, rest) = line.strip_prefix("| `")?.split_once("` | ")?;

@@ -1,6 +1,6 @@
 //! For every rule: a run that shows what breaks without it, or the reason why nothing can break.
 //!
-//! This is the single source: `rcsim ablate` looks here first, `docs/ablation.md` is compared with it, and a test
+//! This is the single source: `rcsim ablate` looks here first, `docs/reference/sweeps/ablation.md` is compared with it, and a test
 //! runs every proof. Each rule is in exactly one of the two tables.
 
 use rcsim_protocol::{Rule, RuleSet};

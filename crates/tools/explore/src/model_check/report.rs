@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use super::step_text::sentences;
 use super::{ModelChecked, Replay, ReplayOutcome, name_of};
 
-/// The assumptions beside the bounds. `docs/exhaustive.md` explains them.
+/// The assumptions beside the bounds. `docs/reference/sweeps/exhaustive.md` explains them.
 const ASSUMPTIONS: [&str; 6] = [
     "The nodes run rcsim's cluster protocol, not a server binary. The checked cluster has no keys, clients or operator commands.",
     "The failed master never returns. Each node may flag the failed master as FAIL at any time; no other node is suspected.",

@@ -65,7 +65,7 @@ pub(super) fn refuse_other_formats(text: &str, source: usize, import: &mut Impor
         (None, Some(place), _) => (
             place,
             "this is a Kubernetes manifest, which rcsim does not read",
-            "describe its pods in a scenario, as the section Kubernetes of docs/compose.md shows",
+            "describe its pods in a scenario, as the section Kubernetes of docs/reference/imports/compose.md shows",
         ),
         (None, _, Some(place)) => (
             place,

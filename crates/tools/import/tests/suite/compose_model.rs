@@ -264,7 +264,10 @@ fn a_project_that_docker_refuses_is_refused() {
         "compose.yaml",
         "# a chart\napiVersion: apps/v1\nmetadata: {name: {{ .Release }}}\n---\n",
     )]);
-    assert!(said.contains("Kubernetes manifest") && said.contains("docs/compose.md"), "{said}");
+    assert!(
+        said.contains("Kubernetes manifest") && said.contains("docs/reference/imports/compose.md"),
+        "{said}"
+    );
 }
 
 #[test]

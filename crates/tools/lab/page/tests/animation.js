@@ -8,7 +8,7 @@ const require = createRequire(import.meta.url);
 const { GIFEncoder, applyPalette, quantize } = require("gifenc");
 const { PNG } = require("pngjs");
 
-const FILE = new URL("../../../../../docs/lost-write.gif", import.meta.url);
+const FILE = new URL("../../../../../docs/pictures/lost-write.gif", import.meta.url);
 /** The moments of the run in ms, each with the time for which it is shown. */
 const FRAMES = [[19_500, 1800], [20_400, 1500], [21_500, 600], [22_500, 600], [23_500, 600], [24_500, 600], [25_700, 1200], [27_900, 2200], [31_000, 1200], [35_010, 1500], [35_200, 4000]];
 /** The index in the palette for pixels that stay as they are. */

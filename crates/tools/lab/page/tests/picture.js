@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { RCSIM, goOnTo, kill, openPage, startBrowser, startLab } from "./browser.js";
 
-const DOCS = fileURLToPath(new URL("../../../../../docs", import.meta.url));
+const DOCS = fileURLToPath(new URL("../../../../../docs/pictures", import.meta.url));
 
 const [browser, lab] = [await startBrowser(), await startLab()];
 const { page } = await openPage(browser, lab.url, { viewport: { width: 1280, height: 820 }, colorScheme: "light", reducedMotion: "reduce" });
