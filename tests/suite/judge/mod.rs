@@ -11,6 +11,7 @@ mod outcomes;
 mod reconfiguration;
 mod replication;
 mod slots;
+mod standalone;
 
 use rcsim_observe::Summary;
 use rcsim_runner::{Keep, Options};

@@ -29,6 +29,8 @@ use crate::invariants::{checkers, invariants};
 use crate::ledger::WriteLedger;
 use crate::liveness::catch_up::{self, unfinished_sync};
 use crate::operation_log::OperationLog;
+use crate::recovery;
+use crate::safety::{founded_misconf, no_crash};
 use crate::scene::Scene;
 use crate::turn::Turn;
 
@@ -64,14 +66,18 @@ impl Checks {
         Checks::of(checkers(), setup)
     }
 
-    /// For a run in which no server has cluster mode. Of all invariants, only that on lost writes applies to it.
+    /// For a run in which no server has cluster mode. It checks the invariants about one process and its disk.
     pub fn without_cluster(setup: Setup) -> Checks {
-        Checks::of(Vec::new(), setup)
+        let mut invariants = checkers();
+        invariants.retain(|checker| Checks::needs_no_cluster(checker.description()));
+        Checks::of(invariants, setup)
     }
 
-    /// Whether an invariant is judged by [`Checks::without_cluster`].
+    /// Whether an invariant is judged by [`Checks::without_cluster`]. S10 is not, because it judges only the writes of
+    /// simulated clients, and those need a cluster.
     pub fn needs_no_cluster(invariant: &InvariantInfo) -> bool {
-        invariant.id == crate::ledger::DESCRIPTION.id
+        [recovery::DESCRIPTION.id, no_crash::DESCRIPTION.id, founded_misconf::DESCRIPTION.id]
+            .contains(&invariant.id)
     }
 
     fn of(invariants: Vec<Box<dyn Invariant>>, setup: Setup) -> Checks {
