@@ -96,6 +96,7 @@ mod properties_of_users;
 mod random;
 #[path = "../support/real_server.rs"]
 mod real_server;
+mod readme;
 mod real_servers;
 mod recipes;
 mod recorded;

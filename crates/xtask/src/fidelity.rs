@@ -59,7 +59,7 @@ pub(crate) struct FidelityArguments {
     /// Only the failovers of later versions
     #[arg(long)]
     versions: bool,
-    /// Only the figures that the README states, failovers after a crash and bus traffic, and with its bounds
+    /// Only the figures that the manual states, failovers after a crash and bus traffic, and with its bounds
     #[arg(long, conflicts_with_all = ["versions", "seeds"])]
     quick: bool,
     /// Run this server binary in virtual time instead of the model, against the failovers measured with its version
@@ -137,7 +137,7 @@ fn tell(arguments: &FidelityArguments, lines: &[FigureComparison]) -> Result<(),
     }
 }
 
-/// Fails if a median differs by more than the README states. Its bound for traffic is the pass mark itself.
+/// Fails if a median differs by more than the manual states. Its bound for traffic is the pass mark itself.
 fn check_readme_medians(lines: &[FigureComparison]) -> Result<(), String> {
     const FIGURES: [&str; 4] = ["pfail_first_ms", "fail_first_ms", "election_started_ms", "promoted_ms"];
     const TOLERANCE: f64 = 0.06;
@@ -146,7 +146,7 @@ fn check_readme_medians(lines: &[FigureComparison]) -> Result<(), String> {
             && line.ratio().is_some_and(|ratio| (ratio - 1.0).abs() > TOLERANCE)
     };
     lines.iter().find(is_off).map_or(Ok(()), |line| {
-        Err(format!("{}: {} differs by more than the 6 % that README.md states", line.title, line.figure))
+        Err(format!("{}: {} differs by more than the 6 % that the manual states", line.title, line.figure))
     })
 }
 
