@@ -28,6 +28,7 @@ macro_rules! page {
 
 const REPORTS: Page = page!("reference/exit-codes.md");
 const SEARCH: Page = page!("guides/test.md");
+const SEARCH_RUNS: Page = page!("reference/programs/test-runs.md");
 const CLIENT_SUITE: Page = page!("guides/test-client.md");
 
 const TABLES: [Table; 8] = [
@@ -35,7 +36,7 @@ const TABLES: [Table; 8] = [
     Table { page: REPORTS, heading: "Row", kind: "a row of a report's summary" },
     Table { page: REPORTS, heading: "Cause in JSON", kind: "a reason why slots are not served" },
     Table { page: SEARCH, heading: "Outcome", kind: "an outcome of `rcsim test`" },
-    Table { page: SEARCH, heading: "Column", kind: "a column of `rcsim test`" },
+    Table { page: SEARCH_RUNS, heading: "Column", kind: "a column of `rcsim test`" },
     Table {
         page: page!("reference/programs/test-outcomes.md"),
         heading: "Rule",
