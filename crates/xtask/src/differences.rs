@@ -1,4 +1,4 @@
-//! The known differences between the model and server binaries, from which `docs/reference/differences.md` is generated.
+//! The known differences between the model and server binaries, which `docs/internals/measuring.md` lists.
 //!
 //! `lockstep` and `scenarios` accept a listed difference, and fail if it is gone.
 
@@ -59,7 +59,7 @@ mod tests {
 
     #[test]
     fn the_page_has_the_list() {
-        let path = crate::root().join("docs/reference/differences.md");
+        let path = crate::root().join("docs/internals/measuring.md");
         let page = std::fs::read_to_string(&path).expect("the page exists");
         let (head, rest) = page.split_once(BEGIN).expect("the page has the first mark");
         let (_, tail) = rest.split_once(END).expect("the page has the second mark");
