@@ -19,7 +19,7 @@ const DIFFERENCES: &[(&str, &str)] = &[
     ("acl", "A missing `aclfile` counts as an empty one ([CM-36](../rules/17-commands.md#CM-36))."),
     (
         "auth",
-        "A failure always gets its error reply, which Redis 7.4 and 8 omit while earlier replies are unsent.",
+        "A failed AUTH always gets an error reply. Redis 7.4 and 8 omit it while earlier replies are unsent.",
     ),
     (
         "clusterscan",
@@ -56,7 +56,7 @@ const DIFFERENCES: &[(&str, &str)] = &[
     ),
     (
         "hotkeys",
-        "It counts exactly, whereas Redis estimates the top keys. Only scripts can make a key hot by CPU ([DV-133](../rules/20-later-versions.md#DV-133)).",
+        "The counts are exact, whereas Redis estimates them. Only scripts use CPU time, so only their keys can be hot by that measure ([DV-133](../rules/20-later-versions.md#DV-133)).",
     ),
     (
         "hpersist",
@@ -193,7 +193,7 @@ fn page() -> String {
         let versions = if names.len() == Model::ALL.len() { "all".to_owned() } else { names.join(", ") };
         let _ = writeln!(text, "| `{}` | {versions} |", name.to_uppercase());
     }
-    text += "\nSo do these commands and options:\n\n";
+    text += "\nThese commands and options get the same reply:\n\n";
     for (name, ..) in OTHER_GAPS {
         let _ = writeln!(text, "* {name}");
     }
