@@ -94,9 +94,9 @@ mod properties;
 mod properties_of_users;
 #[path = "../support/random.rs"]
 mod random;
+mod readme;
 #[path = "../support/real_server.rs"]
 mod real_server;
-mod readme;
 mod real_servers;
 mod recipes;
 mod recorded;
