@@ -94,6 +94,7 @@ mod properties;
 mod properties_of_users;
 #[path = "../support/random.rs"]
 mod random;
+mod readme;
 #[path = "../support/real_server.rs"]
 mod real_server;
 mod real_servers;
