@@ -51,6 +51,8 @@ mod compatibility_0_4;
 mod compatibility_0_5_class;
 #[path = "../../../../tests/compatibility/0.5/search/stored.rs"]
 mod compatibility_0_5_search;
+#[path = "../../../../tests/compatibility/0.6/stored.rs"]
+mod compatibility_0_6;
 mod compose_projects;
 #[cfg(unix)]
 mod consistency;
