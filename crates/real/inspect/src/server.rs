@@ -142,7 +142,7 @@ impl InspectedServer {
         let Refusals { read, write } = data.refusals();
         let down =
             (!cluster.is_state_ok() && read != Some(DownCause::Loading)).then_some(DownCause::ClusterDown);
-        let read = down.filter(|_| !start.settings.cluster_allow_reads_when_down).or(read);
+        let read = if start.settings.cluster_allow_reads_when_down { read } else { down.or(read) };
         cluster.facts().is_master.then_some(Refusals { read, write: down.or(write) })
     }
 

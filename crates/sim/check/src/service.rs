@@ -68,7 +68,11 @@ impl SlotService {
     /// The node of a record, if its process, its slots or its cluster state may have changed.
     pub fn concerned_node(record: &Record, world: &dyn WorldView) -> Option<Place> {
         let me = world.node(record.place?).map(|node| node.me());
-        record.place.filter(|_| changes_service(&record.event) || Claims::may_change(&record.event, me))
+        if changes_service(&record.event) || Claims::may_change(&record.event, me) {
+            record.place
+        } else {
+            None
+        }
     }
 
     /// Whether a cluster has been formed.
@@ -84,8 +88,8 @@ impl SlotService {
         if runs {
             self.absent_owners.remove(&place);
         }
-        match world.node(place).filter(|_| runs) {
-            Some(node) if !node.state_ok() => _ = self.down_views.entry(place).or_insert(now_ns),
+        match world.node(place) {
+            Some(node) if runs && !node.state_ok() => _ = self.down_views.entry(place).or_insert(now_ns),
             _ => _ = self.down_views.remove(&place),
         }
         let serves = serves_slots(place, world);

@@ -508,7 +508,7 @@ impl Client {
             kind: attempt.plan.kind,
             invoked_ns: attempt.invoked_ns.unwrap_or(turn.now_ns),
             ended_ns: turn.now_ns,
-            told_ns: attempt.told_ns.filter(|_| outcome.is_ok()).unwrap_or(turn.now_ns),
+            told_ns: if outcome.is_ok() { attempt.told_ns.unwrap_or(turn.now_ns) } else { turn.now_ns },
             outcome,
             answered_by: None,
             replicas: attempt.replicas,

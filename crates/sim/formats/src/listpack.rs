@@ -20,9 +20,9 @@ pub(crate) fn push_integer(body: &mut Vec<u8>, number: i64) {
 /// Appends an element to a listpack body (the bytes between the header and the end byte).
 pub(crate) fn push(body: &mut Vec<u8>, element: &[u8]) {
     let start = body.len();
-    match parse_canonical_integer(element).filter(|_| element.len() < 21) {
-        Some(number) => push_number(body, number),
-        None => push_string(body, element),
+    match parse_canonical_integer(element) {
+        Some(number) if element.len() < 21 => push_number(body, number),
+        _ => push_string(body, element),
     }
     push_back_length(body, body.len() - start);
 }

@@ -73,7 +73,8 @@ impl Interpreter {
 
     /// Calls a command. Functions and builtins count only `in_shell`, not when a program such as `env` calls it.
     pub(crate) fn call(&mut self, words: Vec<String>, in_shell: bool) -> Running<'_, i32> {
-        match words.first().filter(|_| in_shell).and_then(|name| self.functions.get(name)).cloned() {
+        let function = if in_shell { words.first().and_then(|name| self.functions.get(name)) } else { None };
+        match function.cloned() {
             Some(body) => Box::pin(self.call_function(body, words)),
             None => self.call_command(words, in_shell),
         }

@@ -353,7 +353,7 @@ impl Interpreter {
             Dialect::Dash => inner.conditions = 0,
             _ => inner.settings.ends_at_error = false,
         }
-        let reader = file_reader(list).filter(|_| self.is_bash());
+        let reader = if self.is_bash() { file_reader(list) } else { None };
         let is_fatal = reader.is_some() && self.settings.ends_at_error && self.conditions == 0;
         let outcome = match reader {
             Some(command) => inner.command(&command).await,

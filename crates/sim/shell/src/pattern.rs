@@ -162,8 +162,10 @@ impl Pattern {
             if places.last() == Some(&self.tokens.len()) {
                 found = Some(length);
             }
-            let letter = letters.next().filter(|_| !places.is_empty() && (longest || found.is_none()));
-            let Some(letter) = letter else { return Ok(found) };
+            if places.is_empty() || !longest && found.is_some() {
+                return Ok(found);
+            }
+            let Some(letter) = letters.next() else { return Ok(found) };
             let mut work = places.len();
             for place in places.drain(..) {
                 match self.tokens.get(place) {

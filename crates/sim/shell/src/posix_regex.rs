@@ -113,7 +113,10 @@ pub(crate) fn translate(text: &str, syntax: RegexSyntax, has_escapes: bool) -> O
                 result.extend(['\\', letter])
             }
             _ if is_escaped && (letter.is_ascii_alphanumeric() || "`'".contains(letter)) => {
-                push_literal(&mut result, control(letter).filter(|_| has_escapes)?);
+                if !has_escapes {
+                    return None;
+                }
+                push_literal(&mut result, control(letter)?);
             }
             _ => push_literal(&mut result, letter),
         }

@@ -79,7 +79,7 @@ impl ConfigFile {
                 self.awaited = Some((id, Awaited::Write));
                 save.text.extend_from_slice(bytes);
                 save.is_synced = false;
-                return parse_epochs(&save.text).filter(|_| task == Task::MainThread);
+                return if task == Task::MainThread { parse_epochs(&save.text) } else { None };
             }
             FileRequest::Sync { file } if *file == save.file => self.awaited = Some((id, Awaited::Sync)),
             FileRequest::Sync { .. } if save.is_renamed => self.awaited = Some((id, Awaited::DirectorySync)),

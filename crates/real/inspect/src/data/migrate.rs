@@ -65,7 +65,7 @@ impl MigrateCommands {
         target.commands.feed(bytes);
         while let Ok(Some(command)) = target.commands.decode(&CommandLimits::default()) {
             let is_restore = command.is(0, "restore-asking") || command.is(0, "restore");
-            let key = command.word(1).filter(|_| is_restore).map(<[u8]>::to_vec);
+            let key = if is_restore { command.word(1).map(<[u8]>::to_vec) } else { None };
             self.keys.extend(key.clone().map(|key| (key, Outcome::Unanswered)));
             target.unanswered.push_back(key);
         }

@@ -88,8 +88,10 @@ impl Startup {
         let Some(KeyTotals { keys, .. }) = KeyTotals::query(cx.process) else { return false };
         // Valkey has already deleted the keys of foreign slots. INFO has the number before that only for an RDB file.
         let in_file = query_number(cx.process, "persistence", "rdb_last_load_keys_loaded");
-        let loaded =
-            in_file.filter(|_| from == DataSource::Snapshot).map_or(keys, |in_file| in_file.max(keys));
+        let loaded = match in_file {
+            Some(in_file) if from == DataSource::Snapshot => in_file.max(keys),
+            _ => keys,
+        };
         cx.emit(Event::DataLoaded { from, keys: loaded, cut: self.cut });
         if loaded > keys {
             cx.emit(Event::KeysDropped { keys: loaded - keys });

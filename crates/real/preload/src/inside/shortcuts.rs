@@ -104,7 +104,10 @@ fn close(shortcut: &mut Shortcut) -> i64 {
 /// A server accepts until no connection is left. Without a free descriptor, the error would be EMFILE.
 fn accept_nothing(mailbox: &mut Mailbox, &[listener, _, _, flags, ..]: &[u64; 6]) -> Option<i64> {
     const NEEDED: u32 = Shortcut::NOTHING_TO_ACCEPT | Shortcut::NONBLOCKING;
-    free_descriptor(mailbox).filter(|_| flags as u32 & !(O_NONBLOCK | O_CLOEXEC) == 0)?;
+    if flags as u32 & !(O_NONBLOCK | O_CLOEXEC) != 0 {
+        return None;
+    }
+    free_descriptor(mailbox)?;
     (shortcut(mailbox, listener)?.flags & NEEDED == NEEDED).then_some(-linux::EAGAIN)
 }
 
@@ -201,7 +204,10 @@ unsafe fn connect(shortcut: &mut Shortcut, &[_, address, length, ..]: &[u64; 6])
 }
 
 fn write(shortcut: &mut Shortcut, length: u32) -> Option<i64> {
-    shortcut.write_room = shortcut.write_room.checked_sub(length).filter(|_| length > 0)?;
+    if length == 0 {
+        return None;
+    }
+    shortcut.write_room = shortcut.write_room.checked_sub(length)?;
     Some(length.into())
 }
 

@@ -119,9 +119,8 @@ fn filter_program() -> ([Instruction; 96], usize) {
         append(&[Instruction(JUMP_IF_EQUAL, 0, 3, linux::MMAP as u32), load(ARGUMENTS + 8 * 4)]);
         append(&[Instruction(JUMP_IF_EQUAL, 0, 1, CHANNEL_DESCRIPTOR as u32), ALLOW, load(NUMBER)]);
     }
-    for (number, condition) in
-        OWN_CALLS.into_iter().chain(BRANCH_CALLS.into_iter().filter(|_| user_program::is_running()))
-    {
+    let branch_calls = if user_program::is_running() { &BRANCH_CALLS[..] } else { &[] };
+    for &(number, condition) in OWN_CALLS.iter().chain(branch_calls) {
         append(&[Instruction(JUMP_IF_EQUAL, 0, if condition.is_some() { 4 } else { 1 }, number as u32)]);
         if let Some((index, test, value)) = condition {
             append(&require(ARGUMENTS + 8 * index, test, value as u32, KILL));

@@ -170,8 +170,10 @@ fn converse(
                 return Err(Loss::Reported);
             }
         }
-        let call = calls.next().filter(|_| Calls::are_complete(processes.calls()));
-        let call = call.ok_or_else(|| Loss::Failed(overwritten("a system call of a query is malformed")))?;
+        let call = match calls.next() {
+            Some(call) if Calls::are_complete(processes.calls()) => call,
+            _ => return Err(Loss::Failed(overwritten("a system call of a query is malformed"))),
+        };
         if call.number == request::ANSWER {
             return Ok(call.arguments[0] != 0);
         }

@@ -145,9 +145,12 @@ impl Processes {
 
     /// Lets the process in a slot run until it returns the baton.
     pub(super) fn resume(&mut self, slot: usize, letter: &Letter) -> Result<(), Loss> {
-        let Some(id) = self.identify(slot).filter(|_| !self.has_strays) else {
-            self.calls.clear();
-            return Err(Loss::Failed(overwritten("the process ID of a forked child is wrong")));
+        let id = match self.identify(slot) {
+            Some(id) if !self.has_strays => id,
+            _ => {
+                self.calls.clear();
+                return Err(Loss::Failed(overwritten("the process ID of a forked child is wrong")));
+            }
         };
         self.placement.share_core_with(slot, id);
         self.has_counts[slot] = slot != SNAPSHOT_SLOT && self.executable.counters.exist();

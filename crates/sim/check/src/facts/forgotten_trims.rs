@@ -50,7 +50,8 @@ impl ForgottenTrims {
     /// The slots whose trim was forgotten, if the record is the end of such a migration.
     pub(crate) fn slots_of<'a>(&self, record: &'a Record) -> Option<&'a SlotSet> {
         let is_its = |it: &Trim| (Some(it.place), it.at_ns) == (record.place, record.at_ns);
-        slots_to_trim(&record.event).filter(|_| self.forgotten.iter().any(is_its))
+        let slots = slots_to_trim(&record.event)?;
+        if self.forgotten.iter().any(is_its) { Some(slots) } else { None }
     }
 }
 

@@ -98,8 +98,10 @@ impl PowerLosses {
     }
 
     fn first_owners(&self, place: Place) -> Owners {
-        let founders = self.founders.values().filter(|_| self.founders.contains_key(&place));
-        owners_of(founders.cloned())
+        if !self.founders.contains_key(&place) {
+            return owners_of([]);
+        }
+        owners_of(self.founders.values().cloned())
     }
 }
 

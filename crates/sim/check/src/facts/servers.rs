@@ -10,8 +10,8 @@ pub(crate) struct Servers(Vec<(Place, u64, Series)>);
 impl Servers {
     /// Notes the process at a place, if there is one.
     pub(crate) fn note_start(&mut self, place: Place, world: &dyn WorldView) {
-        let series = world.node(place).map(NodeView::series);
-        if let Some(series) = series.filter(|_| series != self.series_at(place, u64::MAX)) {
+        let Some(series) = world.node(place).map(NodeView::series) else { return };
+        if self.series_at(place, u64::MAX) != Some(series) {
             self.0.push((place, world.now_ns(), series));
         }
     }

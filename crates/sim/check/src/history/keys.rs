@@ -203,7 +203,10 @@ fn first_seen(calls: &[ObjectCall]) -> BTreeMap<u64, u64> {
             _ => continue,
         };
         // A list mostly begins with all that the last read returned.
-        let new = numbers.strip_prefix(last).filter(|_| last_ns <= told_ns).unwrap_or(numbers);
+        let new = match numbers.strip_prefix(last) {
+            Some(rest) if last_ns <= told_ns => rest,
+            _ => numbers,
+        };
         (last, last_ns) = (numbers, told_ns);
         for number in new {
             let first = seen.entry(*number).or_insert(told_ns);

@@ -24,9 +24,9 @@ impl Once {
     /// the deadline instead, at most once per quiet period.
     pub(crate) fn close_or_extend(&mut self, start_ns: u64, now_ns: u64, more_ns: Option<u64>) -> bool {
         let is_first = self.extended.is_none_or(|(of_ns, _)| of_ns != start_ns);
-        match more_ns.filter(|_| is_first) {
-            Some(more_ns) => self.extended = Some((start_ns, now_ns + more_ns)),
-            None => self.close(start_ns),
+        match more_ns {
+            Some(more_ns) if is_first => self.extended = Some((start_ns, now_ns + more_ns)),
+            _ => self.close(start_ns),
         }
         !self.is_open(start_ns)
     }

@@ -77,9 +77,11 @@ impl DataSet {
         }
         let name = (key_slot(&write.key), (write.database, Arc::clone(&write.key)));
         // From an application's first write on, the key is followed as one of its own.
-        match write.after.filter(|_| connection.is_none()) {
-            Some(state) => self.keys.insert(name, FollowedKey::at(*place, state.expires_ms)),
-            None => self.keys.remove(&name),
+        match write.after {
+            Some(state) if connection.is_none() => {
+                self.keys.insert(name, FollowedKey::at(*place, state.expires_ms))
+            }
+            _ => self.keys.remove(&name),
         };
     }
 

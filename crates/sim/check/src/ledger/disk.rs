@@ -211,7 +211,7 @@ impl Disk {
         self.note_stall(place, world);
         let synced_until_ns = self.logged_until_ns(end.at_ns, true);
         let is_idle = self.first_write_ns.is_none_or(|it| delayed_ns(place, it, faults) >= synced_until_ns);
-        let unsynced_ns = self.inherited_ns.filter(|_| is_idle);
+        let unsynced_ns = if is_idle { self.inherited_ns } else { None };
         let has_cache = ![Event::PoweredOff, Event::Exited { why: ExitCause::Shutdown }].contains(&end.event);
         Remains {
             has_log: self.policy.is_some(),
@@ -231,7 +231,10 @@ impl Disk {
 
     /// The time before which the append-only file must have all writes, if the process ends at `end_ns`.
     fn logged_until_ns(&self, end_ns: u64, is_power_loss: bool) -> u64 {
-        match self.policy.filter(|_| self.logs_since_ns.is_some()) {
+        if self.logs_since_ns.is_none() {
+            return 0;
+        }
+        match self.policy {
             None => 0,
             Some(AppendFsync::Always) => end_ns,
             Some(AppendFsync::No) if is_power_loss => 0,

@@ -383,7 +383,8 @@ impl<'a> Copies<'a> {
         let undone = |replaced| self.undone_move(number, to, replaced);
         let cause = match *how {
             Handover::Command { ref left_behind } => {
-                let is_there = (self.write.is_at)(from).filter(|_| event.at_ns == self.world.now_ns());
+                let is_now = event.at_ns == self.world.now_ns();
+                let is_there = if is_now { (self.write.is_at)(from) } else { None };
                 let is_left = told_ns > event.at_ns || is_there.unwrap_or(left_behind.contains(slot));
                 if is_left { LossCause::Migration } else { LossCause::CleanMigration }
             }
@@ -516,21 +517,27 @@ impl<'a> Copies<'a> {
         let last = others().filter(|(_, copy)| !copy.must_have).map(|(_, copy)| &copy.fate);
         let last = last.max_by_key(|fate| fate.event.as_ref().map(|event| event.at_ns));
         let fate = match home {
-            Some(copy) if copy.must_have => last.filter(|_| self.has_migrated).unwrap_or(&copy.fate),
+            Some(copy) if copy.must_have && self.has_migrated => last.unwrap_or(&copy.fate),
+            Some(copy) if copy.must_have => &copy.fate,
             Some(copy) => last
                 .filter(|it| self.is_unserved() && it.cause == LossCause::FullResync)
                 .unwrap_or(&copy.fate),
             None => last.or(others().next().map(|(_, copy)| &copy.fate)).unwrap_or(&Fate::UNKNOWN),
         };
-        self.stale_twin().filter(|_| fate.is_violation()).unwrap_or_else(|| fate.clone())
+        if fate.is_violation()
+            && let Some(twin) = self.stale_twin()
+        {
+            return twin;
+        }
+        fate.clone()
     }
 
     /// The cause if an unfinished migration to `importer` has left the write at this place.
     fn stranded(&self, place: Place, importer: Place, arrival: Option<Arc<Record>>) -> Fate {
         let import = self.history.import(self.write.slot, importer);
-        match import.and_then(|it| it.abandoned.as_ref()).filter(|_| importer == place) {
-            Some(abandoned) => Fate::by(LossCause::AbandonedMove, abandoned),
-            None => {
+        match import.and_then(|it| it.abandoned.as_ref()) {
+            Some(abandoned) if importer == place => Fate::by(LossCause::AbandonedMove, abandoned),
+            _ => {
                 let event = arrival.or(import.map(|it| Arc::clone(&it.begun)));
                 Fate { cause: LossCause::Migration, event, ..Fate::UNKNOWN }
             }

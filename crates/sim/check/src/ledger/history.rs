@@ -328,8 +328,10 @@ impl History {
     fn claim(&mut self, place: Place, slots: &SlotSet, record: &Record, how: How<'_>) {
         self.claimed[place.index()] = self.claimed[place.index()].union(slots);
         self.hand_over(slots, None, place, record, how);
-        for slot in slots.iter().filter(|_| matches!(record.event, Event::SlotsMoved { .. })) {
-            self.imports.get_mut(&(slot, place)).into_iter().for_each(|import| import.is_finished = true);
+        if matches!(record.event, Event::SlotsMoved { .. }) {
+            for slot in slots.iter() {
+                self.imports.get_mut(&(slot, place)).into_iter().for_each(|import| import.is_finished = true);
+            }
         }
     }
 

@@ -76,7 +76,8 @@ impl Hosts {
     pub(super) fn of(world: &dyn WorldView) -> Hosts {
         let host = |place: Place| {
             let stream = world.node(place).and_then(|node| match master_of(node) {
-                Some(master) => world.place_of(master).filter(|_| node.replication_up()).map(|it| it.0),
+                Some(master) if node.replication_up() => world.place_of(master).map(|it| it.0),
+                Some(_) => None,
                 None => Some(place.0),
             });
             let link = Link { stream, ..Link::default() };

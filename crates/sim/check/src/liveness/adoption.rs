@@ -111,7 +111,10 @@ impl SettledState for Adoption {
     fn judge(&self, scene: Scene<'_>, findings: &mut dyn Findings) {
         for group in groups(scene) {
             let orphans = orphans(&group);
-            for (place, node) in group.members.iter().filter(|_| !orphans.is_empty()) {
+            if orphans.is_empty() {
+                continue;
+            }
+            for (place, node) in &group.members {
                 if let Some(violation) = self.judge_replica(*place, *node, &orphans, scene) {
                     findings.report(scene, violation);
                 }

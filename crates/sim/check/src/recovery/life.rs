@@ -243,22 +243,20 @@ impl Life {
             Logging::Suspended if !self.has_lost_power => (after(window_ns, false), "suspended in rewrites"),
             _ => (None, ""),
         };
-        let ms = self.ended_ns.saturating_sub(told_ns) / 1_000_000;
-        let overdue = deadline.map(|it| {
+        if let Some(deadline) = deadline {
+            let ms = self.ended_ns.saturating_sub(told_ns) / 1_000_000;
             let why =
                 format!("which it had acknowledged {ms} ms before it went down, with appendfsync {policy}");
-            (
-                it,
-                why,
-                format!("which it had acknowledged # ms before it went down, with appendfsync {policy}"),
-            )
-        });
-        overdue.or_else(|| {
-            let deadline =
-                Deadline { due_ns: self.ended_ns, ..after(0, false).filter(|_| self.is_shut_down)? };
-            let case = "which it had acknowledged before its shutdown".to_owned();
-            Some((deadline, "which it had acknowledged before its shutdown".to_owned(), case))
-        })
+            let case =
+                format!("which it had acknowledged # ms before it went down, with appendfsync {policy}");
+            return Some((deadline, why, case));
+        }
+        if !self.is_shut_down {
+            return None;
+        }
+        let deadline = Deadline { due_ns: self.ended_ns, ..after(0, false)? };
+        let case = "which it had acknowledged before its shutdown".to_owned();
+        Some((deadline, "which it had acknowledged before its shutdown".to_owned(), case))
     }
 
     /// For how long the process ran after a time, in ns.

@@ -226,7 +226,8 @@ impl DoubleService {
         let round_ns = scene.facts.timing.heartbeats();
         let awake_ns = |place| facts.awake_since(place).max(scene.without_cron_until_ns(place));
         let rounds = if epoch(lower, scene) == epoch(higher, scene) { 1 } else { 2 };
-        let Some(isolation) = self.isolated.get(&lower).filter(|_| rounds == 2) else {
+        let isolation = if rounds == 2 { self.isolated.get(&lower) } else { None };
+        let Some(isolation) = isolation else {
             let start_ns = conflict.met_ns.max(awake_ns(lower)).max(awake_ns(higher));
             return (start_ns, start_ns + rounds * round_ns);
         };
@@ -262,10 +263,12 @@ fn epoch(place: Place, scene: Scene<'_>) -> Epoch {
 
 /// Whether both would accept a write for the slots that both claim.
 fn both_serve((a, b): (Place, Place), scene: Scene<'_>) -> bool {
+    if scene.running(a).is_none() || scene.running(b).is_none() {
+        return false;
+    }
     let claims = scene.facts.claims.of(a).zip(scene.facts.claims.of(b));
     let serves = |place, slot| scene.running(place).is_some_and(|node| node.accepts_write(slot));
     claims
-        .filter(|_| scene.running(a).is_some() && scene.running(b).is_some())
         .and_then(|(a, b)| a.slots.intersection(&b.slots).iter().next())
         .is_some_and(|slot| serves(a, slot) && serves(b, slot))
 }

@@ -69,8 +69,10 @@ impl Invariant for Downgrade {
         // CLUSTER NODES prints the master's epoch on a replica's line (EP-8), so a binary hides that of a demoted owner.
         let is_shown =
             |node: NodeIx| !view.is_binary() || view.peer(node).is_some_and(|it| it.master.is_none());
-        let recorded =
-            |node: NodeIx| view.peer(node).filter(|_| is_shown(node)).map(|seen| seen.config_epoch);
+        let recorded = |node: NodeIx| {
+            let seen = view.peer(node)?;
+            if is_shown(node) { Some(seen.config_epoch) } else { None }
+        };
         if let Some(recorded) = recorded(to).filter(|recorded| *recorded < to_epoch) {
             findings.report(scene, unrecorded(place, to, to_epoch, recorded, scene));
         }

@@ -97,7 +97,10 @@ impl Invariant for EqualData {
             || scene.turn.later().any(|it| ends_sync(it) || matches!(it, Event::KeysDropped { .. }));
         let point = match &record.event {
             event if ends_sync(event) => scene.turn.earlier().rev().find_map(marked_point),
-            event => marked_point(event).filter(|_| !is_early()),
+            event => match marked_point(event) {
+                Some(_) if is_early() => None,
+                point => point,
+            },
         };
         if let Some((place, point)) = record.place.zip(point) {
             self.compare(place, point, scene, findings);

@@ -229,8 +229,9 @@ impl Suspicions {
         } else if strict < needed {
             // Reports that the node did not count have expired.
             let leads_later = |node| view.peer(node).is_some_and(|it| it.flags.any(NodeFlags::MASTER));
-            let (slotless, replicas) = (others.into_iter().filter(|_| counted >= needed))
-                .partition(|it| leads(*it) || is_unordered && leads_later(*it));
+            let others = if counted >= needed { others } else { Vec::new() };
+            let (slotless, replicas) =
+                others.into_iter().partition(|it| leads(*it) || is_unordered && leads_later(*it));
             Unfounded::Reports { subject, missing: (needed - strict) as usize, slotless, replicas }
         } else {
             return None;

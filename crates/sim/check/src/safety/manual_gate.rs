@@ -94,9 +94,11 @@ impl Invariant for ManualGate {
         let violation = match record.event {
             Event::ManualFailoverRequested { kind } => {
                 let master = master_of(node).and_then(|master| scene.world.place_of(master));
-                return match master.filter(|_| kind == ManualFailoverKind::Default) {
-                    Some(master) => _ = self.handovers.insert(place, Handover { master, announced: None }),
-                    None => _ = self.handovers.remove(&place),
+                return match master {
+                    Some(master) if kind == ManualFailoverKind::Default => {
+                        self.handovers.insert(place, Handover { master, announced: None });
+                    }
+                    _ => _ = self.handovers.remove(&place),
                 };
             }
             Event::ManualFailoverOffset { offset } => {
@@ -108,9 +110,12 @@ impl Invariant for ManualGate {
             }
             Event::Promoted { cause, .. } => {
                 self.note_landmark(place, record, node.offset());
-                let handover =
-                    self.handovers.remove(&place).filter(|_| cause == PromotionCause::ManualFailover);
-                handover.and_then(|handover| self.judge_promotion(place, &handover, scene))
+                match self.handovers.remove(&place) {
+                    Some(handover) if cause == PromotionCause::ManualFailover => {
+                        self.judge_promotion(place, &handover, scene)
+                    }
+                    _ => None,
+                }
             }
             _ => return self.note_landmark(place, record, node.offset()),
         };

@@ -143,8 +143,10 @@ impl TableHistory {
     fn wrong_choice(&self, node: &dyn NodeView, scene: Scene<'_>) -> Option<Clause> {
         let old_master = self.master?;
         // A node that changed later in the turn may or may not have counted. A binary's events have no certain order.
-        let unordered = scene.turn.earlier().filter(|_| node.is_binary());
-        let changed: Vec<NodeIx> = scene.turn.later().chain(unordered).filter_map(changed_node).collect();
+        let mut changed: Vec<NodeIx> = scene.turn.later().filter_map(changed_node).collect();
+        if node.is_binary() {
+            changed.extend(scene.turn.earlier().filter_map(changed_node));
+        }
         let is_working_sibling = |peer: &NodeIx| {
             node.peer(*peer).is_some_and(|seen| seen.master == Some(old_master) && !seen.flags.any(SILENT))
                 && !changed.contains(peer)

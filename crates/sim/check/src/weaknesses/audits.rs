@@ -88,7 +88,10 @@ fn lowered_epoch(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
         AuditCheck::EpochsDiffer(lowest) => master.config_epoch() <= lowest,
         check => check == AuditCheck::EpochChanged,
     };
-    Some(Mark::of(late_promotion(home, scene).filter(|_| fits)?).touching(violation.places[0]))
+    if !fits {
+        return None;
+    }
+    Some(Mark::of(late_promotion(home, scene)?).touching(violation.places[0]))
 }
 
 fn ended_replication(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
@@ -119,7 +122,10 @@ fn deleted_foreign_keys(violation: &Violation, scene: Scene<'_>) -> Option<Mark>
 fn crash_in_audit(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let place = violation.places[0];
     let FailedCheck { check, restart_ns, crashes } = violation.detail()?;
-    let down_ns = restart_ns.filter(|_| check.stage() == AuditStage::Durability).unwrap_or(scene.now_ns);
+    let down_ns = match restart_ns {
+        Some(restart_ns) if check.stage() == AuditStage::Durability => *restart_ns,
+        _ => scene.now_ns,
+    };
     let needed = match check {
         AuditCheck::LinkDown => scene.places_of(master_of(scene.running(place)?)),
         _ => violation.places.clone(),

@@ -269,7 +269,7 @@ fn command_in_cycle(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
         scene.world.crash_report(place)?.stack.iter().find(|name| *name != "clusterNodeGetMaster")?;
     let follows_chain =
         matches!(function.as_str(), "clusterCanAccessKeysInSlot" | "addShardReplyForClusterShards");
-    successor_listed_as_replica(place, scene).filter(|_| follows_chain)
+    if follows_chain { successor_listed_as_replica(place, scene) } else { None }
 }
 
 /// The message was old if the successor is still a master. The events of one iteration are in no reliable order.

@@ -96,9 +96,13 @@ fn demoted_reporters(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     };
     let place = violation.places[0];
     let needs_slots = scene.world.node(place)?.series().has(Change::ReportsComeFromVoters);
-    let former = replicas.iter().chain(slotless.iter().filter(|_| needs_slots));
+    let demoted_masters: &[NodeIx] = if needs_slots { slotless } else { &[] };
+    let former = replicas.iter().chain(demoted_masters);
     let ends: Vec<&Record> = former.filter_map(|it| end_as_reporter(place, *subject, *it, scene)).collect();
-    ends.first().filter(|_| ends.len() >= *missing).map(|end| Mark::of(end))
+    if ends.len() < *missing {
+        return None;
+    }
+    ends.first().map(|end| Mark::of(end))
 }
 
 fn slotless_reporters(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {

@@ -152,11 +152,14 @@ fn stolen_slot(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     if let Some(theft) = fate.event.as_deref().filter(|event| is_theft(event, slot, scene)) {
         return Some(Mark::of(theft).for_slot(slot));
     }
-    // As a replica it still lacks the keys, so the commands of its master have other effects there.
-    let mut since_sync = scene.records_since(loss.owner, last_full_sync_ns(loss.owner, scene));
     let is_promoted = fate.event.as_ref().is_some_and(|it| matches!(it.event, Event::Promoted { .. }));
-    let theft = since_sync.find(|it| it.at_ns <= scene.now_ns && is_theft(it, slot, scene));
-    theft.filter(|_| is_promoted).map(|theft| Mark::of(theft).for_slot(slot))
+    if !is_promoted {
+        return None;
+    }
+    // As a replica the owner still lacked the keys, so the commands of its master had other effects there.
+    let mut since_sync = scene.records_since(loss.owner, last_full_sync_ns(loss.owner, scene));
+    let theft = since_sync.find(|it| it.at_ns <= scene.now_ns && is_theft(it, slot, scene))?;
+    Some(Mark::of(theft).for_slot(slot))
 }
 
 /// Whether a master gives its own slot to a claim that is not newer, because the slot is marked as abandoned (SO-3).

@@ -41,15 +41,17 @@ pub(super) const DETECTORS: &[Detector] = &[
         &["S15"],
         "no process has read the file since a power loss hit it unsynced, and rcsim cannot parse it either",
         |violation, scene| {
-            damaged_file(violation, scene).filter(|_| is_unreadable(violation))?.mark_if(Damage::Torn)
+            let tear = damaged_file(violation, scene)?;
+            if is_unreadable(violation) { tear.mark_if(Damage::Torn) } else { None }
         },
     ),
     // A file that is overwritten in place keeps its old length at least, so no tear empties it (NC-4).
     weakness("X-6", &["S5", "S15"], DAMAGED, |violation, scene| {
         let is_empty = violation.detail() == Some(&Forgotten::Identity { is_empty: true });
-        damaged_file(violation, scene)
-            .filter(|_| !is_empty && !is_unreadable(violation))?
-            .mark_if(Damage::Torn)
+        if is_empty || is_unreadable(violation) {
+            return None;
+        }
+        damaged_file(violation, scene)?.mark_if(Damage::Torn)
     }),
     tears::detector!(Lie, &["S5", "S15"], DAMAGED, damaged_file),
     tears::detector!(Cut, &["S5", "S15"], DAMAGED, damaged_file),

@@ -56,8 +56,10 @@ pub(super) const DETECTORS: &[Detector] = &[
         "a server binary lost its last slot to a claim, and in the same iteration a demoted master named it as its \
          successor; until it changes its role or gets a slot",
         |violation, scene| {
-            let is_emptied = *violation.detail::<WrongRole>()? == WrongRole::Emptied;
-            undone_demotion(violation.places[0], scene).filter(|_| is_emptied).map(|(loss, _)| Mark::of(loss))
+            if *violation.detail::<WrongRole>()? != WrongRole::Emptied {
+                return None;
+            }
+            undone_demotion(violation.places[0], scene).map(|(loss, _)| Mark::of(loss))
         },
     ),
     weakness(
@@ -78,7 +80,8 @@ pub(super) const DETECTORS: &[Detector] = &[
         "the dead master has no slots in the replica's view, and no claim took the last one; in Valkey only if the \
          replica cannot be elected",
         |violation, scene| {
-            slotless_master(violation, scene).filter(|_| !can_be_elected(violation.places[0], scene))
+            let mark = slotless_master(violation, scene)?;
+            if can_be_elected(violation.places[0], scene) { None } else { Some(mark) }
         },
     ),
     exemption(
@@ -389,13 +392,14 @@ fn dead_candidate(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     };
     let cause = scene.silence_of(*candidate).or_else(|| {
         let master = scene.running(place)?.peer(*candidate)?.master?;
+        if !has_flag(place, master, NodeFlags::FAIL, scene) {
+            return None;
+        }
         let failure = scene.newest(place, |event| match *event {
             Event::Fail { subject, .. } | Event::FailReceived { subject, .. } => subject == master,
             _ => false,
         });
-        failure
-            .or_else(|| scene.silence_of(master))
-            .filter(|_| has_flag(place, master, NodeFlags::FAIL, scene))
+        failure.or_else(|| scene.silence_of(master))
     })?;
     Some(Mark::of(cause).touching(place).at_fault(place, scene.now_ns))
 }

@@ -97,11 +97,14 @@ fn check_shards(node: &AuditedNode, reply: &Reply, tables: &Tables<'_>) -> Optio
 /// The node that ROLE names, which need not be the table's master. The table helps if the address is a translated one.
 fn find_master<'a>(own: &Row<'_>, role: &Reply, tables: &Tables<'a>) -> Option<&'a AuditedNode> {
     let [role, host, port] = items(role).first_chunk()?.each_ref().map(Reply::to_string);
+    if role != "slave" {
+        return None;
+    }
     let is_named = |row: &&Row<'_>| {
         host.parse() == Ok(row.viewer.address.ip()) && port.parse() == Ok(row.viewer.address.port())
     };
     let listed = || tables.own_rows().find(|row| Some(row.listed.id) == own.listed.master);
-    Some(tables.own_rows().find(is_named).or_else(listed).filter(|_| role == "slave")?.viewer)
+    Some(tables.own_rows().find(is_named).or_else(listed)?.viewer)
 }
 
 async fn compare_replica(

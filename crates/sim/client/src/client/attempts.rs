@@ -76,7 +76,10 @@ impl Attempt {
 
     /// When it has waited too long in the queue of its node, in ns; `None` if the policy has no such limit.
     pub(super) fn queue_deadline_ns(&self, policy: &Policy) -> Option<u64> {
-        self.invoked_ns.filter(|_| policy.queues_per_node).map(|at_ns| at_ns + policy.connect_timeout_ns)
+        if !policy.queues_per_node {
+            return None;
+        }
+        self.invoked_ns.map(|at_ns| at_ns + policy.connect_timeout_ns)
     }
 
     /// What it is waiting for, or was waiting for until now.

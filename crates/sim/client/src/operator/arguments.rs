@@ -168,7 +168,8 @@ pub(crate) fn first_address(arguments: &[String]) -> (String, u16) {
         arguments.get(place + 1..).filter(|rest| !rest.is_empty())
     };
     let words = behind("--cluster").map(|words| &words[1..]).unwrap_or_default();
-    let first = words.iter().position(|word| word.contains(':')).filter(|_| words[0].starts_with('-'));
+    let begins_with_option = words.first().is_some_and(|word| word.starts_with('-'));
+    let first = if begins_with_option { words.iter().position(|word| word.contains(':')) } else { None };
     if let [address, rest @ ..] = &words[first.unwrap_or(0)..] {
         let whole = Endpoint::read(address).map(|endpoint| (endpoint.host, endpoint.port));
         return whole.unwrap_or_else(|| (address.clone(), rest.first().map_or(0, |port| port_in(port))));
@@ -276,8 +277,10 @@ impl<'a> ArgumentReader<'a> {
     /// The name after `--cluster`.
     fn subcommand(&mut self, is_second: bool) -> Result<&'a str, ImmediateExit> {
         let tool = self.tool;
-        let usage = || ImmediateExit::refused(help::usage(&tool));
-        self.value().filter(|_| !is_second).map(String::as_str).ok_or_else(usage)
+        match self.value() {
+            Some(name) if !is_second => Ok(name),
+            _ => Err(ImmediateExit::refused(help::usage(&tool))),
+        }
     }
 
     /// Handles the value of `-u`. Only the tools of Valkey know the scheme `valkey`.

@@ -75,8 +75,11 @@ impl Manager {
 
     /// Whether all nodes have the same signature (CL-5). A single node always agrees with itself.
     pub(crate) async fn is_consistent(&mut self) -> bool {
+        if self.nodes.len() <= 1 {
+            return true;
+        }
         let mut first = None;
-        for place in self.places().filter(|_| self.nodes.len() > 1).collect::<Vec<_>>() {
+        for place in self.places().collect::<Vec<_>>() {
             let Ok(listing) = self.request_or_print(place, "CLUSTER NODES").await else { return false };
             let signature = signature(&text_of(&listing));
             if *first.get_or_insert_with(|| signature.clone()) != signature {

@@ -44,9 +44,12 @@ impl CliEnvironment {
     /// Adds the values that are missing on the command line.
     pub(super) fn complete(&self, invocation: &mut Invocation, tool: Tool) {
         let variable = |name: &str| {
-            let own =
-                self.variables.get(&format!("VALKEYCLI_{name}")).filter(|_| tool.reads_valkey_variables);
-            own.or_else(|| self.variables.get(&format!("REDISCLI_{name}")))
+            if tool.reads_valkey_variables
+                && let Some(own) = self.variables.get(&format!("VALKEYCLI_{name}"))
+            {
+                return Some(own);
+            }
+            self.variables.get(&format!("REDISCLI_{name}"))
         };
         let password = &mut invocation.plain.password;
         *password = password.take().or_else(|| variable("AUTH").cloned());

@@ -74,8 +74,11 @@ impl Manager {
     async fn wanted_sources(&mut self, target: usize) -> Result<Vec<usize>, Reported> {
         let mut sources = Vec::new();
         if let Some(from) = self.options.from.clone() {
+            if from.is_empty() {
+                return Ok(sources);
+            }
             // A trailing comma is allowed.
-            for id in from.strip_suffix(',').unwrap_or(&from).split(',').filter(|_| !from.is_empty()) {
+            for id in from.strip_suffix(',').unwrap_or(&from).split(',') {
                 if id == "all" {
                     return Ok(self.all_but(target));
                 }

@@ -28,11 +28,14 @@ pub(crate) fn reshard(nodes: &[ClusterNode], sources: &[usize], count: i64) -> V
 pub(crate) fn proportional(nodes: &[ClusterNode], sources: &[usize], count: i64) -> Vec<SlotMove> {
     let held = |place: usize| i64::from(nodes[place].slots().len());
     let total: i64 = sources.iter().map(|place| held(*place)).sum();
+    if total <= 0 {
+        // The sources have no slots, so there is nothing to take, and no proportion.
+        return Vec::new();
+    }
     let mut sorted = sources.to_vec();
     sorted.shared_sort_by_key(|place| Reverse(held(*place)));
     let mut moves = Vec::new();
-    // If the sources have no slots there is nothing to take, and no proportion.
-    for (index, source) in sorted.into_iter().enumerate().filter(|_| total > 0) {
+    for (index, source) in sorted.into_iter().enumerate() {
         let share = Single::whole(count).over(Single::whole(total)).times(Single::whole(held(source)));
         let share = if index == 0 { share.ceiling() } else { share.truncated() };
         // What no `int` holds becomes negative, and nothing moves.

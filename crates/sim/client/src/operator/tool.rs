@@ -140,8 +140,10 @@ impl Tool {
 
     /// A text that names options, with the names that this tool prefers.
     pub(crate) fn with_own_options(&self, text: &str) -> String {
-        let renamed = RENAMED_OPTIONS.iter().filter(|_| self.knows_primaries);
-        renamed.fold(text.to_owned(), |text, (new, old)| text.replace(old, new))
+        if !self.knows_primaries {
+            return text.to_owned();
+        }
+        RENAMED_OPTIONS.iter().fold(text.to_owned(), |text, (new, old)| text.replace(old, new))
     }
 }
 

@@ -38,7 +38,8 @@ impl<P: Clone> Network<P> {
             return None;
         }
         let accepted = self.is_listening(target, port) && !self.rules.refuses(source, target);
-        match self.backlog_room.get_mut(&(target, port)).filter(|_| accepted) {
+        let room = if accepted { self.backlog_room.get_mut(&(target, port)) } else { None };
+        match room {
             Some(0) => {
                 self.await_syn_timer(conn, attempt, schedule);
                 return None;

@@ -50,12 +50,14 @@ fn write_head(writer: &mut RdbWriter, aux: &Aux, functions: &Functions) {
         writer.string(value.as_bytes());
     }
     write_functions(writer, functions);
-    for import in aux.imports.iter().filter(|_| aux.made_by.has(Change::SlotsMoveWhole)) {
-        writer.byte(opcode::SLOT_IMPORT);
-        writer.string(import.name.to_string().as_bytes());
-        writer.length(import.ranges.len() as u64);
-        for slot in import.ranges.iter().flat_map(|(first, last)| [first, last]) {
-            writer.length(slot.number().into());
+    if aux.made_by.has(Change::SlotsMoveWhole) {
+        for import in &aux.imports {
+            writer.byte(opcode::SLOT_IMPORT);
+            writer.string(import.name.to_string().as_bytes());
+            writer.length(import.ranges.len() as u64);
+            for slot in import.ranges.iter().flat_map(|(first, last)| [first, last]) {
+                writer.length(slot.number().into());
+            }
         }
     }
 }

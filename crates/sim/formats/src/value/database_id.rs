@@ -14,7 +14,7 @@ impl DatabaseId {
 
     /// The database with this number, if it is one of the first `count`.
     pub fn among(number: i64, count: i64) -> Option<DatabaseId> {
-        u32::try_from(number).ok().filter(|_| number < count).map(DatabaseId)
+        if number < count { u32::try_from(number).ok().map(DatabaseId) } else { None }
     }
 
     /// The SELECT command for this database.

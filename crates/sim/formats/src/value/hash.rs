@@ -154,7 +154,8 @@ impl HashValue {
 
     /// The value of a field, unless it has expired.
     pub fn get_live(&self, field: &[u8], now_ms: i64) -> Option<&Bytes> {
-        self.get(field).filter(|_| !self.is_expired(field, now_ms))
+        let value = self.get(field)?;
+        if self.is_expired(field, now_ms) { None } else { Some(value) }
     }
 
     /// The fields that have not expired, with their values.

@@ -110,7 +110,8 @@ impl SetValue {
             SetForm::Numbers | SetForm::Packed if fits => SetForm::Packed,
             _ => SetForm::Table,
         };
-        match number.filter(|_| self.form == SetForm::Numbers) {
+        let number = if self.form == SetForm::Numbers { number } else { None };
+        match number {
             Some(number) => {
                 let is_less =
                     |other: &Bytes| parse_canonical_integer(other).is_some_and(|other| other < number);

@@ -229,7 +229,8 @@ impl Cluster {
     #[inline(never)]
     fn write_extensions(&self, link: LinkId, heartbeat: &mut Heartbeat, clock: Clock) -> bool {
         let is_understood = !self.has(Change::ExtensionsAreAskedFor) || self.link_supports_extensions(link);
-        heartbeat.hostname = self.settings.cluster_announce_hostname.clone().filter(|_| is_understood);
+        heartbeat.hostname =
+            if is_understood { self.settings.cluster_announce_hostname.clone() } else { None };
         heartbeat.extensions = if is_understood { self.build_extensions(clock) } else { None };
         self.has(Change::ShardIds) || heartbeat.hostname.as_ref().is_some_and(|name| !name.is_empty())
     }
@@ -320,13 +321,18 @@ impl Cluster {
         short: Option<&Arc<Message>>,
         cx: &mut Context<'_>,
     ) {
-        let understood = short.filter(|_| {
-            // Since Valkey 9.1 the short variant is sent only after the node has sent a PONG on this link.
-            let since = self.links.get(link).map_or(i64::MAX, |link| link.ctime);
-            let may_come = self.view.pong_received(node) >= since || !self.has(Change::ShortAfterPong);
-            self.view.flags(node).any(NodeFlags::LIGHT_PUBLISH) && may_come
-        });
-        self.send(link, Arc::clone(understood.unwrap_or(message)), cx);
+        let variant = match short {
+            Some(short) if self.accepts_short_variant(node, link) => short,
+            _ => message,
+        };
+        self.send(link, Arc::clone(variant), cx);
+    }
+
+    fn accepts_short_variant(&self, node: NodeIx, link: LinkId) -> bool {
+        // Since Valkey 9.1 the short variant is sent only after the node has sent a PONG on this link.
+        let since = self.links.get(link).map_or(i64::MAX, |link| link.ctime);
+        let may_come = self.view.pong_received(node) >= since || !self.has(Change::ShortAfterPong);
+        self.view.flags(node).any(NodeFlags::LIGHT_PUBLISH) && may_come
     }
 
     /// Sends a message to one node on my outbound link; `false` if there is none, and the message is lost (LK-3).

@@ -74,8 +74,10 @@ impl Cluster {
     /// The config epoch that CLUSTER NODES shows for a node; a replica shows its master's epoch (EP-8).
     #[inline]
     pub(super) fn displayed_config_epoch(&self, node: NodeIx) -> Epoch {
-        let peer = self.view.peer(node);
-        let shown = peer.master.filter(|_| self.view.flags(node).any(NodeFlags::SLAVE)).unwrap_or(node);
+        let shown = match self.view.peer(node).master {
+            Some(master) if self.view.flags(node).any(NodeFlags::SLAVE) => master,
+            _ => node,
+        };
         self.view.peer(shown).config_epoch
     }
 

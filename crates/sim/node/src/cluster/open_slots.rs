@@ -199,7 +199,10 @@ impl Cluster {
         claimed: &SlotSet,
         cx: &mut Context<'_>,
     ) -> Vec<Slot> {
-        let importing = self.slots.importing.iter().filter(|_| self.am_master());
+        if self.slots.importing.is_empty() || !self.am_master() {
+            return Vec::new();
+        }
+        let importing = self.slots.importing.iter();
         let given_up = importing.filter(|(slot, from)| **from == source && !claimed.contains(**slot));
         let mut released: Vec<Slot> = given_up.map(|(slot, _)| *slot).collect();
         for slot in &released {

@@ -170,7 +170,9 @@ impl Cluster {
             self.stop_replication_if_master(host, cx);
         }
         let master = self.view.get(sender).and_then(|peer| peer.master);
-        if let Some(master) = master.filter(|_| master != master_before) {
+        if master != master_before
+            && let Some(master) = master
+        {
             if self.has(Change::SubReplicaMovesAtOnce)
                 && let Some(grandmaster) = self.master_of_my_master()
             {

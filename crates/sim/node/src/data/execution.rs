@@ -237,8 +237,8 @@ impl Data {
         let brackets = ["MULTI", "EXEC"].map(|name| Command::new([name]));
         let sent = pending.iter().filter(|(.., reach)| matches!(reach, Reach::All | Reach::Replicas));
         let mut pieces = Vec::new();
-        for command in sent.map(|(command, ..)| command).chain(brackets.iter().filter(|_| pending.len() > 1))
-        {
+        let brackets = if pending.len() > 1 { &brackets[..] } else { &[] };
+        for command in sent.map(|(command, ..)| command).chain(brackets) {
             pieces.push(header(command.len()));
             pieces.extend(command.words().flat_map(|word| [header(word.len()), word.len() as u64, 2]));
         }

@@ -101,7 +101,8 @@ fn build_key_notices(
         _ => Vec::new(),
     };
     let creates = records.iter().any(|(change, _)| *change == KeyChange::Written);
-    let Some((target, _)) = replaced.last().filter(|_| creates) else {
+    let target = if creates { replaced.last() } else { None };
+    let Some((target, _)) = target else {
         let mut writes = 0;
         let told = |(change, key)| {
             writes += usize::from(change == KeyChange::Written);

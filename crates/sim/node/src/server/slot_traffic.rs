@@ -45,11 +45,11 @@ impl Server {
     pub(crate) fn begin_slot_usage(&mut self, sent: SentCommand<'_>, data: &Data) {
         let SentCommand { connection, declaration, command } = sent;
         let transaction = self.clients.session(connection).and_then(|session| session.transaction.as_ref());
-        let (slot, extra) = match transaction.filter(|_| declaration.name == "exec") {
-            Some(transaction) => {
+        let (slot, extra) = match transaction {
+            Some(transaction) if declaration.name == "exec" => {
                 (transaction.queued().iter().find_map(|(row, queued)| slot_of(row, queued)), MULTI_BYTES)
             }
-            None => (slot_of(declaration, command), 0),
+            _ => (slot_of(declaration, command), 0),
         };
         self.slot_traffic.running = slot.map(|slot| Running {
             connection,

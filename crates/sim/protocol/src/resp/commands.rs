@@ -270,7 +270,10 @@ fn short_headline(kind: u8, bytes: &[u8]) -> Option<(usize, &[u8])> {
             return None;
         }
     }
-    Some((number, rest.strip_prefix(b"\r\n").filter(|_| number > 0)?))
+    if number == 0 {
+        return None;
+    }
+    Some((number, rest.strip_prefix(b"\r\n")?))
 }
 
 /// Checks the number of buffered bytes, which is limited to half the maximum size of a command.

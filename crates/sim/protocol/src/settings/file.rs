@@ -296,7 +296,8 @@ pub fn lines_of_arguments(arguments: &[String]) -> String {
     // Whether the last option has a value, so that `--` may begin another one.
     let mut complete = true;
     for (index, argument) in arguments.iter().enumerate() {
-        let Some(option) = argument.strip_prefix("--").filter(|_| complete) else {
+        let option = if complete { argument.strip_prefix("--") } else { None };
+        let Some(option) = option else {
             lines.push_str(&crate::arguments::quoted(argument.as_bytes()));
             lines.push(' ');
             complete = true;

@@ -33,8 +33,8 @@ impl SettingValue for OutputLimits {
         if text != directive.default {
             limits = OutputLimits::parse(directive, directive.default)?;
         }
-        // Of CONFIG SET each blank separates two words; of nothing there are none.
-        let words: Vec<&str> = text.split(' ').filter(|_| !text.is_empty()).collect();
+        // CONFIG SET splits at every blank, but an empty text has no words.
+        let words: Vec<&str> = if text.is_empty() { Vec::new() } else { text.split(' ').collect() };
         let (groups, []) = words.as_chunks::<4>() else { return Err(Reason::NotOutputLimits) };
         for [class, hard, soft, seconds] in groups {
             let bytes = |text| memory(text).map_err(|_| Reason::NotALimit);

@@ -51,7 +51,10 @@ impl SettingValue for ShutdownOptions {
         let mut options = ShutdownOptions::default();
         for word in text.split(' ').filter(|word| !word.eq_ignore_ascii_case("default")) {
             let is_known = directive.choices.iter().any(|known| known.eq_ignore_ascii_case(word));
-            *options.option(word).filter(|_| is_known).ok_or(Reason::NotAChoice(directive.choices))? = true;
+            match options.option(word) {
+                Some(option) if is_known => *option = true,
+                _ => return Err(Reason::NotAChoice(directive.choices)),
+            }
         }
         if options.are_contrary() { Err(Reason::ContraryOptions) } else { Ok(options) }
     }

@@ -46,7 +46,7 @@ pub(crate) fn declare(shell: &mut Interpreter, options: &Options) -> CommandOutc
             }
         }
         if let Some(value) = value {
-            let before = shell.variables.text(name).filter(|_| appends).unwrap_or_default();
+            let before = if appends { shell.variables.text(name).unwrap_or_default() } else { "" };
             shell.set_variable(name, format!("{before}{value}"))?;
         }
         let is_frozen = shell.variables.get(name).is_some_and(|variable| variable.is_readonly);

@@ -124,7 +124,10 @@ pub(crate) async fn kill(shell: &mut Interpreter, options: &Options) -> CommandO
         _ => ("TERM", &words[..]),
     };
     let number = if signal == "0" { Some(0) } else { signal_number(signal) };
-    let number = number.filter(|_| !targets.is_empty()).ok_or_else(|| options.refuse(shell))?;
+    if targets.is_empty() {
+        return Err(options.refuse(shell));
+    }
+    let number = number.ok_or_else(|| options.refuse(shell))?;
     if shell.dialect == Dialect::Dash && signal.starts_with("SIG") {
         shell.complain("kill: Illegal option -S");
         return Ok(2);
@@ -150,7 +153,10 @@ pub(crate) async fn signal_by_name(shell: &mut Interpreter, options: &Options) -
     let is_certain = ["redis", "valkey"].iter().any(|it| name.starts_with(it))
         && !name.contains([' ', '*'])
         && !name.ends_with("cli");
-    let number = number.filter(|_| is_certain).ok_or_else(|| options.refuse(shell))?;
+    if !is_certain {
+        return Err(options.refuse(shell));
+    }
+    let number = number.ok_or_else(|| options.refuse(shell))?;
     let is_exact = options.has('x') || ["killall", "pidof"].contains(&options.command);
     let regex = PosixRegex::new(
         &if is_exact { format!("^({name})$") } else { name.to_owned() },

@@ -151,7 +151,8 @@ impl<'f> Conversion<'f> {
             ('X', _) => ("", format!("{value:X}")),
             _ => return None,
         };
-        Some(match self.precision.filter(|_| self.letter != 'f') {
+        let least_digits = if self.letter == 'f' { None } else { self.precision };
+        Some(match least_digits {
             Some(0) if value == 0 => self.pad(sign),
             Some(least) => self.pad(&format!("{sign}{}", pad_number(&digits, least))),
             None if self.flags.contains('0') && !self.flags.contains('-') => {
@@ -183,8 +184,10 @@ fn numeric_argument(text: &str) -> Option<(i64, bool)> {
 /// Prints the format again and again, until all arguments are used.
 pub(crate) fn printf(shell: &mut Interpreter, options: &Options) -> CommandOutcome {
     let is_usable = options.value('v').is_none_or(|name| shell.is_bash() && is_name(name));
-    let (format, values) =
-        options.operands.split_first().filter(|_| is_usable).ok_or_else(|| options.refuse(shell))?;
+    if !is_usable {
+        return Err(options.refuse(shell));
+    }
+    let (format, values) = options.operands.split_first().ok_or_else(|| options.refuse(shell))?;
     let unescaped =
         |text: &str, place| unescape(text, place, shell.dialect).map_err(|subject| shell.refuse(subject));
     let mut values = values.iter();

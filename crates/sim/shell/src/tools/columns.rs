@@ -34,11 +34,10 @@ pub(crate) fn cut(shell: &mut Interpreter, options: &Options) -> CommandOutcome 
         && separator.len() == 1
         && separator != "\n"
         && (options.has('f') || !options.has('d'));
-    let ranges = lists
-        .first()
-        .filter(|_| is_usable)
-        .and_then(|list| ranges(list))
-        .ok_or_else(|| options.refuse(shell))?;
+    if !is_usable {
+        return Err(options.refuse(shell));
+    }
+    let ranges = lists.first().and_then(|list| ranges(list)).ok_or_else(|| options.refuse(shell))?;
     let is_chosen = |index: usize| ranges.iter().any(|range| range.contains(&(index + 1)));
     let (texts, is_missing) = shell.inputs("cut", &options.operands)?;
     for line in texts.iter().flat_map(|text| lines_of(text)) {
@@ -217,9 +216,10 @@ pub(crate) fn sort(shell: &mut Interpreter, options: &Options) -> CommandOutcome
 
 /// The letters of a set of `tr`, such as `a-z\n[:digit:]`.
 fn letters_of(set: &str) -> Option<Vec<char>> {
-    let (set, _) = unescape(set, Escapes::Format, Dialect::Dash)
-        .ok()
-        .filter(|_| set.is_ascii() && set.len() <= 1_000)?;
+    if !set.is_ascii() || set.len() > 1_000 {
+        return None;
+    }
+    let (set, _) = unescape(set, Escapes::Format, Dialect::Dash).ok()?;
     let set: Vec<char> = set.chars().collect();
     let mut letters = Vec::new();
     let mut at = 0;

@@ -51,7 +51,7 @@ pub(crate) fn make_folder(shell: &mut Interpreter, options: &Options) -> Command
                 _ => shell.put_file(&whole[..end], Entry::Folder)?,
             }
         }
-        Ok(MISSING.filter(|_| path.is_empty()))
+        Ok(if path.is_empty() { MISSING } else { None })
     })
 }
 
@@ -80,7 +80,8 @@ pub(crate) fn remove(shell: &mut Interpreter, options: &Options) -> CommandOutco
 /// `chmod`, `chown` and `chgrp` fail only for a missing file.
 pub(crate) fn change_owner(shell: &mut Interpreter, options: &Options) -> CommandOutcome {
     for_each_path(shell, options, options.operands.get(1..).unwrap_or_default(), |path| {
-        Ok(MISSING.filter(|_| shell.path_kind(path) == PathKind::Missing && !shell.is_usable_folder(path)))
+        let is_missing = shell.path_kind(path) == PathKind::Missing && !shell.is_usable_folder(path);
+        Ok(if is_missing { MISSING } else { None })
     })
 }
 

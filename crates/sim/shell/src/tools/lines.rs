@@ -24,18 +24,17 @@ pub(super) fn only_input(shell: &Interpreter, options: &Options) -> Result<Optio
         return Err(shell.refuse(format_args!("{} with several files", options.command)));
     }
     let (mut texts, is_missing) = shell.inputs(options.command, &options.operands)?;
-    Ok(texts.pop().filter(|_| !is_missing))
+    Ok(if is_missing { None } else { texts.pop() })
 }
 
 /// Prints the beginning or the end of a text. A `sign` before the count makes it count from the other side.
 fn print_part(shell: &Interpreter, options: &Options, sign: char) -> CommandOutcome {
     let count = options.value('c').or(options.value('n')).unwrap_or("10");
     let digits = count.strip_prefix([sign, '-']).unwrap_or(count);
-    let number = digits
-        .parse::<usize>()
-        .ok()
-        .filter(|_| !digits.starts_with('+'))
-        .ok_or_else(|| options.refuse(shell))?;
+    let number = match digits.parse::<usize>() {
+        Ok(number) if !digits.starts_with('+') => number,
+        _ => return Err(options.refuse(shell)),
+    };
     let Some(text) = only_input(shell, options)? else { return Ok(1) };
     let lines = || text.split_inclusive('\n');
     let total = if options.has('c') { text.len() } else { lines().count() };
@@ -119,9 +118,8 @@ pub(crate) fn yes(shell: &mut Interpreter, options: &Options) -> CommandOutcome 
 pub(crate) fn seq(shell: &mut Interpreter, options: &Options) -> CommandOutcome {
     let words = options.words();
     // BusyBox reads a negative first number as an option.
-    let is_whole = |word: &&str| {
-        word.parse::<i64>().ok().filter(|_| !(shell.has_busybox() && words[0].starts_with('-')))
-    };
+    let is_option = shell.has_busybox() && words.first().is_some_and(|word| word.starts_with('-'));
+    let is_whole = |word: &&str| if is_option { None } else { word.parse::<i64>().ok() };
     let (first, step, last) = match words.iter().map(is_whole).collect::<Option<Vec<_>>>().as_deref() {
         Some(&[last]) => (1, 1, last),
         Some(&[first, last]) => (first, 1, last),
@@ -143,9 +141,8 @@ pub(crate) fn seq(shell: &mut Interpreter, options: &Options) -> CommandOutcome 
         text += if value == first { "" } else { options.value('s').unwrap_or("\n") };
         text += &match &format {
             Some((before, conversion, after)) => {
-                let number = conversion
-                    .number(value)
-                    .filter(|_| "gf".contains(conversion.letter) && !after.contains('%'));
+                let is_usable = "gf".contains(conversion.letter) && !after.contains('%');
+                let number = if is_usable { conversion.number(value) } else { None };
                 format!("{before}{}{after}", number.ok_or_else(|| options.refuse(shell))?)
             }
             None => pad_number(&value.to_string(), width),

@@ -23,7 +23,10 @@ impl Interpreter {
         let mut addresses: Vec<IpAddr> = listed.lines().filter_map(of_line).collect();
         if addresses.is_empty() && !name.is_empty() {
             let is_own = self.variables.text("HOSTNAME") == Some(name);
-            let known = self.machine.address(name).or_else(|| self.machine.address("").filter(|_| is_own));
+            let known = match self.machine.address(name) {
+                None if is_own => self.machine.address(""),
+                known => known,
+            };
             addresses.extend(known.or((name == "localhost").then_some(IpAddr::from([127, 0, 0, 1]))));
         }
         Ok(addresses)
@@ -167,7 +170,8 @@ pub(crate) async fn ping(shell: &mut Interpreter, options: &Options) -> CommandO
         "PING {name} ({ip}){}",
         if is_busybox { ": 56 data bytes" } else { " 56(84) bytes of data." }
     ))?;
-    for number in (0..count).filter(|_| !options.has('q')) {
+    let printed = if options.has('q') { 0 } else { count };
+    for number in 0..printed {
         let source = if is_busybox {
             format!("{ip}: seq={number}")
         } else {

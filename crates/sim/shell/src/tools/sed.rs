@@ -200,7 +200,7 @@ impl<'s> ScriptReader<'s> {
     }
 
     fn regex(&self, text: &str, ignores_case: bool) -> Option<PosixRegex> {
-        let translated = translate(text, self.syntax, true).filter(|_| !text.is_empty());
+        let translated = if text.is_empty() { None } else { translate(text, self.syntax, true) };
         PosixRegex::of_translated(text, translated, self.syntax, ignores_case, self.shell).ok()
     }
 

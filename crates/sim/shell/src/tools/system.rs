@@ -44,7 +44,8 @@ pub(super) async fn pause(shell: &mut Interpreter, span_ns: u64, command: &str) 
 pub(crate) async fn sleep(shell: &mut Interpreter, options: &Options) -> CommandOutcome {
     let span_ns =
         options.operands.iter().try_fold(0_u64, |sum, text| Some(sum.saturating_add(nanoseconds(text)?)));
-    match span_ns.filter(|_| !options.operands.is_empty()) {
+    let span_ns = if options.operands.is_empty() { None } else { span_ns };
+    match span_ns {
         Some(span_ns) => pause(shell, span_ns, "sleep").await,
         None if options.operands.iter().any(|text| {
             nanoseconds(text).is_none()
@@ -195,9 +196,8 @@ pub(crate) fn expr(shell: &mut Interpreter, options: &Options) -> CommandOutcome
     let words = options.words();
     let is_comparison = matches!(words[..], [_, "=" | "!=" | "<" | "<=" | ">" | ">=", _]);
     let tokens = words.iter().enumerate().map(|(index, word)| match *word {
-        _ if index % 2 == 0 => {
-            word.parse::<i32>().ok().filter(|_| !word.starts_with('+')).map(|number| format!("({number})"))
-        }
+        _ if index % 2 == 0 && word.starts_with('+') => None,
+        _ if index % 2 == 0 => word.parse::<i32>().ok().map(|number| format!("({number})")),
         "=" if is_comparison => Some("==".to_owned()),
         sign => (is_comparison || ["+", "-", "*", "/", "%"].contains(&sign)).then(|| sign.to_owned()),
     });

@@ -253,6 +253,7 @@ impl<'a> HostList<'a> {
     /// The hosts whose process is running and not paused, each with its node, in ascending order.
     pub(crate) fn running_nodes(self) -> impl Iterator<Item = (HostIx, &'a dyn NodeView)> {
         let all = (0..).map(HostIx).map_while(move |host| Some((host, self.get(host)?)));
-        all.filter_map(|(host, it)| Some((host, it.node.filter(|_| it.process == Process::Running)?)))
+        let running = all.filter(|(_, it)| it.process == Process::Running);
+        running.filter_map(|(host, it)| Some((host, it.node?)))
     }
 }

@@ -183,7 +183,10 @@ impl RealServersHandle<'_> {
 
     /// Moves the clocks of all nodes forward, to keep them in step with real servers when virtual time has fallen behind.
     pub fn advance_node_clocks(&mut self, by_ns: u64) {
-        for place in self.cx.io.directory.places().filter(|_| by_ns > 0) {
+        if by_ns == 0 {
+            return;
+        }
+        for place in self.cx.io.directory.places() {
             self.cx.hosts[place].machine_mut().jump_clock(self.cx.schedule.now(), by_ns as i64);
         }
     }

@@ -88,7 +88,8 @@ impl Transcript {
         packet: &[u8],
     ) -> Act {
         let is_heartbeat = matches!(kind, Some(MessageKind::Ping | MessageKind::Pong));
-        let claim = packet.get(24..2252).filter(|_| is_heartbeat).and_then(|header| {
+        let header = if is_heartbeat { packet.get(24..2252) } else { None };
+        let claim = header.and_then(|header| {
             let epoch = header.first_chunk()?;
             Some((u64::from_be_bytes(*epoch), digest(&[epoch, &header[16..]])))
         });

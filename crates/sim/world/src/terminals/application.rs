@@ -301,16 +301,18 @@ impl Application {
             tally.excuse_redirections(limit_ns);
         }
         tally.count_redirections();
-        for stream in self.streams.values().filter(|_| self.state == State::Running) {
-            tally.note_stuck(stream.stuck_request(limit_ns, self.host, hosts, io));
-            let owed_ns = stream.owed_since_ns(self.host, hosts, io);
-            let Some(since_ns) = owed_ns.filter(|it| *it < limit_ns) else {
-                continue;
-            };
-            let why = if stream.is_established { "no reply" } else { "no connection" };
-            let count = stream.conversation.waiting().len().max(1) as u64;
-            tally.count_failures(count, ClientFailureKind::Hanging, stream.node, why, (since_ns, now_ns));
-            tally.note_trouble(now_ns);
+        if self.state == State::Running {
+            for stream in self.streams.values() {
+                tally.note_stuck(stream.stuck_request(limit_ns, self.host, hosts, io));
+                let owed_ns = stream.owed_since_ns(self.host, hosts, io);
+                let Some(since_ns) = owed_ns.filter(|it| *it < limit_ns) else {
+                    continue;
+                };
+                let why = if stream.is_established { "no reply" } else { "no connection" };
+                let count = stream.conversation.waiting().len().max(1) as u64;
+                tally.count_failures(count, ClientFailureKind::Hanging, stream.node, why, (since_ns, now_ns));
+                tally.note_trouble(now_ns);
+            }
         }
         tally
     }

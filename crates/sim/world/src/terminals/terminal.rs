@@ -434,9 +434,10 @@ impl Terminal {
 
     /// Encodes a piece of a snapshot or of the replication stream for a real client. Other clients ignore such pieces.
     fn store_replication_bytes(&mut self, number: u32, feed: &Payload, cx: &ClusterContext<'_>) {
-        let conn = self
-            .connection(number)
-            .filter(|_| cx.io.directory.script_stacks_of_real_clients(self.host).is_some());
+        if cx.io.directory.script_stacks_of_real_clients(self.host).is_none() {
+            return;
+        }
+        let conn = self.connection(number);
         let Some((conn, external)) = conn.zip(self.external.as_mut()) else { return };
         let compresses = cx.hosts.compresses_snapshots(cx.io.node_at_end(conn, End::Acceptor));
         external

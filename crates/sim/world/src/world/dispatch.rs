@@ -111,8 +111,9 @@ impl World {
     /// Handles a network event. A message whose path has no obstacle takes a fast path to its node or client.
     #[inline(never)]
     fn handle_network_event(&mut self, event: NetworkEvent<Payload>, schedule: &mut Schedule) {
-        let Some((conn, end, _)) = event.message().filter(|_| self.io.allows_fast_paths()) else {
-            return self.pass_through_network(event, schedule);
+        let (conn, end) = match event.message() {
+            Some((conn, end, _)) if self.io.allows_fast_paths() => (conn, end),
+            _ => return self.pass_through_network(event, schedule),
         };
         let Some((host, label)) = self.io.network.open_way(conn, end) else {
             return self.pass_through_network(event, schedule);

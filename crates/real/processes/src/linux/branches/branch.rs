@@ -33,8 +33,11 @@ impl Branch {
 
     /// Takes the next step of the trunk, if `answer` accepts it.
     fn follow<T>(&self, answer: impl FnOnce(&Step) -> Option<T>) -> Option<T> {
-        let next = self.trunk.steps().get(self.position.load(Ordering::Relaxed));
-        let answer = answer(next.filter(|_| self.process.get().is_none())?)?;
+        if self.process.get().is_some() {
+            return None;
+        }
+        let next = self.trunk.steps().get(self.position.load(Ordering::Relaxed))?;
+        let answer = answer(next)?;
         self.position.fetch_add(1, Ordering::Relaxed);
         Some(answer)
     }

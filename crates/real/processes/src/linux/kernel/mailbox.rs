@@ -88,13 +88,11 @@ impl Kernel {
         for descriptor in self.event_loop.readable() {
             let Ok(file) = self.handle(descriptor).map(|handle| &self.open_files[handle]) else { continue };
             let Object::Socket(socket) = &file.object else { continue };
-            let Some((connection, shortcut)) = socket
-                .connection()
-                .filter(|_| !self.network.loopback.carries(socket))
-                .zip(letter.shortcuts.get_mut(descriptor as usize))
-            else {
+            let Some(connection) = socket.connection() else { continue };
+            if self.network.loopback.carries(socket) {
                 continue;
-            };
+            }
+            let Some(shortcut) = letter.shortcuts.get_mut(descriptor as usize) else { continue };
             if let (SocketAddr::V4(local), Some(SocketAddr::V4(peer))) = (socket.local(), connection.peer()) {
                 (shortcut.local, shortcut.peer) = (endpoint(local), endpoint(peer));
                 shortcut.flags |= Shortcut::HAS_PEER;

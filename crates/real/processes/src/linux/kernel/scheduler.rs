@@ -338,7 +338,8 @@ impl Kernel {
         }
         self.deliver_on_loopback();
         let subject = if self.is_user_program() { self.subject_of(call) } else { Subject::Other };
-        let delay_ns = self.threads.pick_delay(subject).filter(|_| call.number != request::COMPUTE);
+        let picked_ns = self.threads.pick_delay(subject);
+        let delay_ns = if call.number == request::COMPUTE { None } else { picked_ns };
         // The copy of a futex word is true only now, so a later start of the wait could miss its wake-up. If the call does
         // not block, it has no effect and can be repeated.
         let is_futex_wait = call.number == libc::SYS_futex && !call.inputs[0].is_empty();

@@ -70,7 +70,11 @@ impl Setting {
     /// `None` if a time is invalid.
     pub(super) fn decode(input: &[u8]) -> Option<Self> {
         let (interval, value) = input.split_at_checked(size_of::<libc::timespec>())?;
-        let ns = |time| timespec_ns(time).filter(|_| word(time, 0) as i64 >= 0 && word(time, 1) < SECOND_NS);
+        let ns = |time| {
+            let ns = timespec_ns(time)?;
+            let is_valid = word(time, 0) as i64 >= 0 && word(time, 1) < SECOND_NS;
+            if is_valid { Some(ns) } else { None }
+        };
         Some(Self { interval_ns: ns(interval)?, value_ns: ns(value)? })
     }
 }

@@ -47,9 +47,10 @@ pub(super) fn spawn(
     let padding = " ".repeat(LIBRARY_PATH_ROOM.saturating_sub(executable.library_path.len()));
     let for_loader: [_; LOADER_VARIABLES] =
         [("LD_LIBRARY_PATH", executable.library_path.clone()), ("RCSIM_PADDING", padding.into())];
+    let for_loader = if executable.is_user_program { &[] } else { &for_loader[..] };
     let variables = variables
         .iter()
-        .chain(for_loader.iter().filter(|_| !executable.is_user_program))
+        .chain(for_loader)
         .map(|(name, value)| [name.as_bytes(), b"=", value.as_bytes()].concat());
     // The default is a path that depends on where the server is installed.
     let variables = [b"OPENSSL_CONF=/dev/null".to_vec()].into_iter().chain(variables).collect();

@@ -176,7 +176,10 @@ impl<'a> Case<'a> {
             let jumps = || self.own().filter(|it| period.contains(&it.at_ns) && jump_ns(it) > 0);
             let is_enough =
                 jumps().map(|it| jump_ns(it).unsigned_abs()).sum::<u64>() >= self.candidate.premature_ns;
-            return jumps().next().filter(|_| is_enough).map(|jump| (Obstacle::Clock, Mark::of(jump)));
+            if !is_enough {
+                return None;
+            }
+            return jumps().next().map(|jump| (Obstacle::Clock, Mark::of(jump)));
         }
         if self.elections_refused_without_a_rival() > 1 {
             return None;
@@ -248,7 +251,10 @@ impl<'a> Case<'a> {
         };
         let unharmed = self.voters().filter(|it| self.scene.running(*it).is_some() && felt(*it).is_none());
         let are_voters_needed = unharmed.count() <= self.voters().len() / 2;
-        let places = self.voters().filter(|_| are_voters_needed).chain([self.candidate.place]);
+        if !are_voters_needed {
+            return felt(self.candidate.place);
+        }
+        let places = self.voters().chain([self.candidate.place]);
         places.filter_map(felt).max_by_key(|(_, size_ns)| *size_ns)
     }
 

@@ -110,7 +110,7 @@ pub(super) fn expired_by_replicating_master(violation: &Violation, scene: Scene<
     if let Some(Event::ReplicationError { error, .. }) =
         violation.detail::<Record>().map(|record| &record.event)
     {
-        return promotion(first, scene.now_ns).filter(|_| is_caused_by_missing_key(error));
+        return if is_caused_by_missing_key(error) { promotion(first, scene.now_ns) } else { None };
     }
     let first_ns = match violation.detail::<Difference>()? {
         Difference::InSlot => scene.now_ns,

@@ -97,16 +97,9 @@ pub(super) fn damaged_file(violation: &Violation, scene: Scene<'_>) -> Option<Te
         (case.is_orphaned_since(tear.mark.cause.at_ns) || is_listed(place)).then_some(tear)
     });
     let misread = |side: &Side<'_>| match side.owner {
-        None => {
-            if case.claimant.is_none() {
-                tears::lost_owner(scene, side.place, case.slot)
-            } else {
-                None
-            }
-        }
-        Some(owner) => {
-            tears::misassigned(scene, side.place, case.slot, owner).filter(|_| case.is_stuck_on(owner))
-        }
+        None if case.claimant.is_none() => tears::lost_owner(scene, side.place, case.slot),
+        Some(owner) if case.is_stuck_on(owner) => tears::misassigned(scene, side.place, case.slot, owner),
+        _ => None,
     };
     forgotten.or_else(|| case.sides.iter().find_map(misread))
 }

@@ -31,7 +31,10 @@ pub(super) fn forgotten_owner(case: &Case<'_>) -> Option<Mark> {
             case.history.moves_at(side.place).next().filter(|it| it.cause == BindCause::OwnerForgotten);
         let lost = if case.claimant.is_none() || side.view.peer(owner).is_none() { lost } else { None };
         let forget = || {
-            let mut records = case.scene.records(side.place).filter(|_| side.view.peer(owner).is_none());
+            if side.view.peer(owner).is_some() {
+                return None;
+            }
+            let mut records = case.scene.records(side.place);
             records.find(|it| it.event == Event::NodeRemoved { node: owner, why: Departure::Forget })
         };
         Some(case.mark(lost.map(|it| &it.record).or_else(forget)?))

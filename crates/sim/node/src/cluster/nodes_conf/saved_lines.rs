@@ -104,11 +104,13 @@ impl SavedLines {
         self.lines.resize(view.index_limit(), None);
         for (node, saved) in (0..).map(NodeIx).zip(&mut self.lines) {
             view.get(NodeIx(node.0 + LOOKAHEAD)).into_iter().for_each(|it| prefetch_value(it.details()));
-            let peer =
-                view.get(node).filter(|_| node != view.me() && !view.flags(node).any(NodeFlags::HANDSHAKE));
             let weigh = |line: &Line| (line.size(), usize::from(!line.text.is_readable));
-            let state =
-                peer.map(|it| (it.ping_sent(), view.pong_received(node), cluster.shows_as_connected(node)));
+            let state = match view.get(node) {
+                Some(peer) if node != view.me() && !view.flags(node).any(NodeFlags::HANDSHAKE) => {
+                    Some((peer.ping_sent(), view.pong_received(node), cluster.shows_as_connected(node)))
+                }
+                _ => None,
+            };
             let (size, unreadable) = match (saved.as_mut(), state) {
                 (None, None) => continue,
                 (Some(line), Some(state)) if line.text.describes(cluster, node) => {

@@ -170,7 +170,8 @@ fn assign_range(owners: &mut Vec<(Slot, Option<NodeIx>)>, run: OwnedRun, to: Opt
     let next = Slot::new(run.last.number() + 1).map(|next| (next, range_index_of(owners, next.number())));
     let begin = place + usize::from(owners[place].0 < run.first);
     let end = next.map_or(owners.len(), |(_, place)| place + 1);
-    let own = Some((run.first, to)).filter(|_| begin == 0 || owners[begin - 1].1 != to);
+    let extends_previous = begin > 0 && owners[begin - 1].1 == to;
+    let own = if extends_previous { None } else { Some((run.first, to)) };
     let behind = next.map(|(next, place)| (next, owners[place].1)).filter(|(_, owner)| *owner != to);
     owners.splice(begin..end, own.into_iter().chain(behind));
 }

@@ -59,8 +59,14 @@ impl View {
             assert_eq!(listed, 1, "how often {node:?} is among the replicas of {master:?}");
         }
         let details = self.peer(node).details();
-        for &replica in details.replicas.iter().filter(|_| !details.has_stale_replica) {
-            assert_eq!(self.peer(replica).master, Some(node), "the master of the listed replica {replica:?}");
+        if !details.has_stale_replica {
+            for &replica in details.replicas.iter() {
+                assert_eq!(
+                    self.peer(replica).master,
+                    Some(node),
+                    "the master of the listed replica {replica:?}"
+                );
+            }
         }
     }
 }

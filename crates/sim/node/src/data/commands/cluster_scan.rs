@@ -66,9 +66,9 @@ pub(crate) fn clusterscan(
     let last = only.unwrap_or_else(|| end_of_range(slot));
     let (next, keys) = scan_keys(cx, from, Some(last), &filter, &|_, _| false);
     filter.check_limit()?;
-    let cursor = match Keyspace::slot_of_cursor(next).filter(|_| next != 0) {
-        Some(slot) => format!("{fingerprint}-{{{}}}-{next}", find_tag(slot)),
-        None => start_cursor(if only.is_none() { Slot::new(last.number() + 1) } else { None }),
+    let cursor = match Keyspace::slot_of_cursor(next) {
+        Some(slot) if next != 0 => format!("{fingerprint}-{{{}}}-{next}", find_tag(slot)),
+        _ => start_cursor(if only.is_none() { Slot::new(last.number() + 1) } else { None }),
     };
     reply(cursor, keys)
 }

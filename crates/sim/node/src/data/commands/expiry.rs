@@ -39,7 +39,10 @@ impl Expiry {
     /// The expiry as Unix time in ms. The argument must be positive.
     pub(crate) fn time(self, command: &Command, now_ms: i64) -> Result<i64, Reply> {
         let number = required_integer(command, self.index)?;
-        self.to_unix_ms(number, now_ms).filter(|_| number > 0).ok_or_else(|| invalid_expire_time(command))
+        match self.to_unix_ms(number, now_ms) {
+            Some(at_ms) if number > 0 => Ok(at_ms),
+            _ => Err(invalid_expire_time(command)),
+        }
     }
 
     pub(super) fn to_unix_ms(self, number: i64, now_ms: i64) -> Option<i64> {

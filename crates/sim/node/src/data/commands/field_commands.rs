@@ -144,7 +144,7 @@ fn field_expiry_reply(cx: &mut KeyContext<'_>, command: &Command, form: impl Fn(
     let now_ms = cx.expiry_now_ms;
     let (fields, exists) =
         check_arguments_and_key_type(cx, key, parse_fields(command, cx.behaviour.version, true))?;
-    let hash = cx.keyspace.hash(key).filter(|_| exists);
+    let hash = if exists { cx.keyspace.hash(key) } else { None };
     Ok(integer_array_reply(words(command, &fields).map(|field| match hash {
         Some(hash) if hash.get_live(field, now_ms).is_some() => hash.expiry(field).map_or(NO_EXPIRY, &form),
         _ => NO_FIELD,
@@ -291,8 +291,11 @@ pub(crate) fn hsetex(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult 
         hdel_commands(cx, key, &fields)
     } else {
         // With KEEPTTL a replica would keep the old TTL of an expired field, so HDEL is propagated first.
-        let expired: Vec<&[u8]> =
-            expired.iter().map(|field| &**field).filter(|_| options.persists_or_keeps).collect();
+        let expired: Vec<&[u8]> = if options.persists_or_keeps {
+            expired.iter().map(|field| &**field).collect()
+        } else {
+            Vec::new()
+        };
         [
             hdel_commands(cx, key, &expired),
             vec![hsetex_for_propagation(cx, command, &pairs, options.expiry.zip(at_ms))],

@@ -147,8 +147,7 @@ fn run_geo_search(
     cx.begin_reading_sources();
     let options = parse_search_options(cx, command, source, form, stores)?;
     let set = as_collection::<SortedSetValue>(cx.look_up_untracked(word(command, source)))?;
-    let Some((middle, (shape, unit))) = options.middle.zip(options.shape.clone()).filter(|_| set.is_some())
-    else {
+    let (Some(_), Some(middle), Some((shape, unit))) = (&set, options.middle, options.shape.clone()) else {
         return Ok(match &options.store {
             Some(key) => {
                 cx.store_result(key, SortedSetValue::default());

@@ -60,7 +60,8 @@ pub(super) fn set_field_with_ttl_commands(
 
 /// The commands that recreate a hash, fields with a TTL first. A version without field TTLs drops the TTLs.
 fn commands_for_hash(key: &[u8], hash: &HashValue, version: Model) -> Vec<Command> {
-    let expiry = |field: &[u8]| hash.expiry(field).filter(|_| version.has(Change::FieldsExpire));
+    let keeps_ttls = version.has(Change::FieldsExpire);
+    let expiry = |field: &[u8]| if keeps_ttls { hash.expiry(field) } else { None };
     let timed = hash.iter().filter_map(|(field, value)| {
         Some(set_field_with_ttl_commands(key, (field, value), expiry(field)?, ("HMSET", version)))
     });

@@ -153,8 +153,8 @@ pub(crate) fn scan(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
     let mut cursor = ScanCursor::decode(cursor, cx);
     let mut from = Keyspace::cursor_at(cursor.position);
     // The hash table in which the cursor is: that of one slot, or the only one (DV-74).
-    let slot =
-        Keyspace::slot_of_cursor(from).filter(|_| cx.behaviour.version.has(Change::SlotsAreScannedInTurn));
+    let has_table_per_slot = cx.behaviour.version.has(Change::SlotsAreScannedInTurn);
+    let slot = if has_table_per_slot { Keyspace::slot_of_cursor(from) } else { None };
     let is_in_table = |at: u64| slot.is_none() || Keyspace::slot_of_cursor(at) == slot;
     let start = slot.map_or(0, Keyspace::cursor_of_slot);
     if cursor.is_foreign() && from != start {

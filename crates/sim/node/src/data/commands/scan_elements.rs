@@ -77,7 +77,7 @@ fn scan_elements<C: Collection>(
     let next = cursor.encode(place as u64);
     let elements = elements.into_iter();
     let found = elements.filter(|(name, _)| wanted.fits(name));
-    let found = found.map(|(name, value)| (name, value.filter(|_| !wanted.omits_values)));
+    let found = found.map(|(name, value)| (name, if wanted.omits_values { None } else { value }));
     let found = found.flat_map(|(name, value)| [Some(Reply::bulk(name)), value]).flatten().collect();
     wanted.check_limit()?;
     reply(next, found)

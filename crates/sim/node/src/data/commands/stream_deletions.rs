@@ -49,8 +49,10 @@ impl DeleteArguments {
                 index = first + count as usize;
                 ids = Some(first..index);
             } else {
-                policy =
-                    Some(parse_policy(command, index).filter(|_| policy.is_none()).ok_or_else(syntax_error)?);
+                if policy.is_some() {
+                    return Err(syntax_error());
+                }
+                policy = Some(parse_policy(command, index).ok_or_else(syntax_error)?);
                 index += 1;
             }
         }

@@ -96,8 +96,11 @@ pub(crate) fn xcfgset(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult
     let old = look_up_existing_stream(cx, key)?.producers.limits();
     let mut given = [None; 2];
     for index in (2..command.len()).step_by(2) {
+        if index + 1 == command.len() {
+            return Err(syntax_error());
+        }
         let place = LIMIT_OPTIONS.iter().position(|(option, ..)| command.is(index, option));
-        let place = place.filter(|_| index + 1 < command.len()).ok_or_else(syntax_error)?;
+        let place = place.ok_or_else(syntax_error)?;
         let (option, most, unit) = LIMIT_OPTIONS[place];
         if given[place].is_some() {
             return Err(Reply::err(format_args!("{option} specified multiple times")));

@@ -260,7 +260,8 @@ fn read_streams(cx: &mut KeyContext<'_>, command: &Command, by_group: bool) -> R
         if let Some(entries) = entries {
             let entries = Reply::Array(entries);
             // New entries are delivered only once, but a command can read others any number of times.
-            refusal = cx.take_reply_room(|| reply_footprint(&entries)).err().filter(|_| from.is_some());
+            let room = cx.take_reply_room(|| reply_footprint(&entries));
+            refusal = if from.is_some() { room.err() } else { None };
             if refusal.is_some() {
                 break;
             }

@@ -120,7 +120,8 @@ impl<'a> EditOptions<'a> {
 impl NewId {
     fn parse(word: &[u8]) -> Result<NewId, Reply> {
         let id = match word.strip_suffix(b"-*") {
-            Some(ms) => parse_id(ms, 0).filter(|_| !ms.contains(&b'-')).map(|id| NewId::InMs(id.ms)),
+            Some(ms) if ms.contains(&b'-') => None,
+            Some(ms) => parse_id(ms, 0).map(|id| NewId::InMs(id.ms)),
             None => parse_id(word, 0).map(NewId::Given),
         };
         id.ok_or_else(invalid_id)

@@ -62,7 +62,7 @@ pub(crate) fn set(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
     if (options.only_new && there.is_some()) || (options.only_old && there.is_none()) {
         return Ok(old.unwrap_or(Reply::Null));
     }
-    let kept = there.filter(|_| options.keep_ttl).and_then(|entry| entry.expires_at_ms);
+    let kept = if options.keep_ttl { there.and_then(|entry| entry.expires_at_ms) } else { None };
     if let Some(comparison) = options.comparison
         && !comparison.is_met_by(cx.string_at(key)?.as_deref())?
     {
@@ -225,7 +225,9 @@ pub(crate) fn msetex(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult 
     for index in places {
         let key = word(command, index);
         let value = Value::String(word(command, index + 1).into());
-        let kept = cx.look_up(key).and_then(|entry| entry.expires_at_ms).filter(|_| options.keep_ttl);
+        // The lookup also removes an expired key, so it is needed without KEEPTTL too.
+        let old_expiry = cx.look_up(key).and_then(|entry| entry.expires_at_ms);
+        let kept = if options.keep_ttl { old_expiry } else { None };
         cx.announce_overwrite(key, "string");
         cx.keyspace.insert(key, KeyEntry { value, expires_at_ms: until.or(kept) });
         if until.is_some() && own_propagation {

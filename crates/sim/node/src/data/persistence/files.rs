@@ -156,8 +156,10 @@ fn read_line(line: &[u8]) -> Option<(LogFile, u8)> {
             _ => {}
         }
     }
-    let name = name.filter(|_| seq != 0)?.clone();
-    Some((LogFile { name, seq }, kind?))
+    if seq == 0 {
+        return None;
+    }
+    Some((LogFile { name: name?.clone(), seq }, kind?))
 }
 
 #[cfg(test)]

@@ -82,7 +82,7 @@ impl AppendLog {
 
     /// The write or fsync error that the AOF currently has, if any (AO-11).
     pub(crate) fn error(&self) -> Option<DiskError> {
-        self.write_error.or(self.fsync_error).filter(|_| self.is_open())
+        if self.is_open() { self.write_error.or(self.fsync_error) } else { None }
     }
 
     /// Adds a command to the AOF buffer. Before the first base file exists, only writes after the fork are added

@@ -47,8 +47,10 @@ impl Selector {
                 words.push(format!("{}{}", if is_allowed { '+' } else { '-' }, command.name));
                 described.set_command(command, is_allowed);
             }
-            for word in self.first_words.get(command.name).into_iter().flatten().filter(|_| !is_allowed) {
-                words.push(format!("+{}|{}", command.name, String::from_utf8_lossy(word)));
+            if !is_allowed {
+                for word in self.first_words.get(command.name).into_iter().flatten() {
+                    words.push(format!("+{}|{}", command.name, String::from_utf8_lossy(word)));
+                }
             }
         }
         words.join(" ")

@@ -24,7 +24,7 @@ pub(super) fn read(
         let number = index + 1;
         let mut words = line.split(u8::is_ascii_whitespace).filter(|word| !word.is_empty());
         let Some(first) = words.next() else { continue };
-        let Some(user) = words.next().filter(|_| first == b"user") else {
+        let (b"user", Some(user)) = (first, words.next()) else {
             errors += &format!("{name}:{number} should start with user keyword followed by the username. ");
             continue;
         };

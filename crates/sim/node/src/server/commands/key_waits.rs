@@ -148,7 +148,7 @@ impl Server {
                 if keyspace.changes(*database, key) != *seen {
                     let number = keyspace.creation_number(*database, key);
                     // A move waits for its source; its destination gives it no place in the queue.
-                    let rank = number.filter(|_| !(is_move && index > 0)).unwrap_or(u64::MAX);
+                    let rank = if is_move && index > 0 { u64::MAX } else { number.unwrap_or(u64::MAX) };
                     let connection = *connection;
                     let database = *database;
                     let key = key.clone();

@@ -492,7 +492,10 @@ impl Awk<'_> {
                     let number = self.value(values.next().ok_or_else(refuse)?)?.number();
                     let is_usable = number.abs() <= f64::from(i32::MAX)
                         && (letter == 'd' || number >= 0.0 && number.fract() == 0.0);
-                    conversion.number(number as i64).filter(|_| is_usable).ok_or_else(refuse)?
+                    if !is_usable {
+                        return Err(refuse());
+                    }
+                    conversion.number(number as i64).ok_or_else(refuse)?
                 }
             };
             shell.meter().fit(result.len())?;

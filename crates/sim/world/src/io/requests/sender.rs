@@ -300,8 +300,9 @@ impl Sender {
     }
 
     pub(super) fn note_lost_reply(&mut self, number: u64) {
-        self.notices
-            .extend(self.log.get(number).filter(|_| self.is_served).cloned().map(RequestNotice::ReplyLost));
+        if self.is_served {
+            self.notices.extend(self.log.get(number).cloned().map(RequestNotice::ReplyLost));
+        }
     }
 
     fn begin(

@@ -105,10 +105,9 @@ impl Outflow {
     }
 
     fn deadline(&self) -> Option<Nanos> {
-        Some(
-            self.stalled_since
-                + FIRST_RETRANSMISSION
-                + self.user_timeout.filter(|_| self.unacknowledged > 0)?,
-        )
+        if self.unacknowledged == 0 {
+            return None;
+        }
+        Some(self.stalled_since + FIRST_RETRANSMISSION + self.user_timeout?)
     }
 }

@@ -137,7 +137,7 @@ impl Sockets {
         let is_of_cluster = belongs_to_cluster(address, application, cx);
         // A program may share its machine with a node.
         let listener = peers().find(|host| io.network.is_listening(*host, address.port()));
-        let peer = listener.or_else(|| peers().next().filter(|_| !is_of_cluster));
+        let peer = if is_of_cluster { listener } else { listener.or_else(|| peers().next()) };
         let stream = match peer {
             Some(peer) => application.connect_to_peer(peer, address.port(), cx),
             None if is_of_cluster => application.connect(&address.ip().to_string(), address.port(), cx),

@@ -49,7 +49,10 @@ pub(super) struct Listener {
 
 impl Name {
     fn decode(address: &[u8]) -> Outcome<Self> {
-        match address.strip_prefix(&FAMILY).filter(|_| address.len() <= size_of::<sockaddr_un>()) {
+        if address.len() > size_of::<sockaddr_un>() {
+            return fail(EINVAL);
+        }
+        match address.strip_prefix(&FAMILY) {
             None => fail(EINVAL),
             Some([]) => Ok(Self::Unnamed),
             Some([0, name @ ..]) => Ok(Self::Abstract(name.to_vec())),
@@ -130,7 +133,10 @@ impl Kernel {
         }
         let socket = self.unix(handle);
         let server = self.unix(target);
-        let process = match server.listener.as_ref().filter(|_| server.can_receive) {
+        if !server.can_receive {
+            return fail(ECONNREFUSED);
+        }
+        let process = match server.listener.as_ref() {
             None => return fail(ECONNREFUSED),
             Some(it) if it.queue.len() > it.backlog as usize => {
                 return self.block_if_necessary(handle, fail(EAGAIN), SO_SNDTIMEO);
@@ -152,7 +158,8 @@ impl Kernel {
     pub(super) fn accept_unix(&mut self, handle: Handle, flags: i32) -> Outcome<(i64, Name)> {
         let descriptor = self.free_descriptor(0)?;
         let socket = self.unix_mut(handle);
-        let listener = socket.listener.as_mut().filter(|_| flags & !(SOCK_NONBLOCK | SOCK_CLOEXEC) == 0);
+        let has_known_flags = flags & !(SOCK_NONBLOCK | SOCK_CLOEXEC) == 0;
+        let listener = if has_known_flags { socket.listener.as_mut() } else { None };
         let accepted = match listener.map(|listener| listener.queue.pop_front()) {
             Some(Some(accepted)) => accepted,
             Some(None) if socket.can_receive => {

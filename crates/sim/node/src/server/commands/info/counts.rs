@@ -80,8 +80,11 @@ impl Server {
 
     pub(super) fn format_latency_stats_section(&self) -> String {
         let mut text = String::new();
+        if !self.settings.latency_tracking {
+            return text;
+        }
         let calls = self.stats.calls().into_iter().filter(|(_, calls)| calls.calls > 0);
-        for (name, calls) in calls.filter(|_| self.settings.latency_tracking) {
+        for (name, calls) in calls {
             let percentiles = self
                 .stats
                 .durations(name)

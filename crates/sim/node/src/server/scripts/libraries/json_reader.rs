@@ -154,9 +154,8 @@ fn first_piece(text: &[u8], is_lenient: bool) -> Result<(Piece, usize), Flaw> {
         _ if text.starts_with(b"null") => (Value::NULL, 4),
         [b'-' | b'0'..=b'9', ..] => number(text, is_lenient).ok_or(("invalid number", 0))?,
         [b'+', ..] if is_lenient => number(text, is_lenient).ok_or(("invalid number", 0))?,
-        [first, ..] => {
-            number(text, is_lenient).filter(|_| first.is_ascii_alphabetic()).ok_or(("invalid token", 0))?
-        }
+        [first, ..] if first.is_ascii_alphabetic() => number(text, is_lenient).ok_or(("invalid token", 0))?,
+        _ => return Err(("invalid token", 0)),
     };
     Ok((Piece::Scalar(value), length))
 }

@@ -70,7 +70,7 @@ pub(in crate::server::scripts) fn redis(lua: &Lua, version: Model) -> Result<Tab
     })?;
     // A simulated node has no log file, so `redis.log` only validates its arguments.
     add(lua, &redis, "log", move |given| {
-        let Some(level) = given.get(1).filter(|_| given.len() >= 2) else {
+        let (Some(level), 2..) = (given.get(1), given.len()) else {
             let table = TABLE.of(version);
             return Err(error_reply(format_args!("{table}.log() requires two arguments or more.")));
         };

@@ -211,9 +211,9 @@ fn unpack(given: &LuaArguments<'_>) -> Result<MultiValue> {
         given.check_stack(given.len() + values.len() + 2, "too many results")?;
         at += zeros;
         let rest = data.get(at..).unwrap_or_default();
-        let take = |size: usize| {
-            let taken = rest.get(..size).filter(|_| at <= data.len());
-            taken.ok_or_else(|| given.bad(2, "data string too short"))
+        let take = |size: usize| match rest.get(..size) {
+            Some(taken) if at <= data.len() => Ok(taken),
+            _ => Err(given.bad(2, "data string too short")),
         };
         let (value, size) = match field {
             FormatField::Padding => (None, take(1)?.len()),
