@@ -121,7 +121,7 @@ impl InspectedServer {
         self.inspectors.before_run(&*self.process, clock, registry, steps);
         self.outputs.clear();
         let wait = self.process.run(clock, &mut self.outputs)?;
-        self.inspectors.inspect(&*self.process, (clock, wait), &mut self.outputs, registry, steps);
+        self.inspectors.inspect(&*self.process, clock, wait, &mut self.outputs, registry, steps);
         Ok(wait)
     }
 
@@ -197,7 +197,8 @@ impl Inspectors {
     fn inspect(
         &mut self,
         process: &dyn BinaryProcess,
-        (clock, wait): (Clock, Wait),
+        clock: Clock,
+        wait: Wait,
         outputs: &mut Vec<Output>,
         registry: &mut Registry,
         steps: &mut Vec<Step>,

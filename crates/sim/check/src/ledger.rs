@@ -220,13 +220,12 @@ impl WriteLedger {
             operation.each_part(&mut |key, kind, outcome| {
                 if kind.is_write() {
                     let Operation { answered_by, invoked_ns, told_ns, replicas, .. } = *operation;
-                    let trail =
-                        Trail::new(answered_by, (invoked_ns, told_ns), replicas, &self.history, world);
+                    let trail = Trail::new(answered_by, invoked_ns, told_ns, replicas, &self.history, world);
                     if let Some(by) = answered_by
                         && outcome.is_ok()
                         && ValueChange::of(kind, outcome).is_some()
                     {
-                        self.history.hosts[by].disk.note_write(by, (invoked_ns, told_ns), world);
+                        self.history.hosts[by].disk.note_write(by, invoked_ns, told_ns, world);
                         self.has_client_writes = true;
                         self.confirmations.note_acknowledged(replicas);
                     }
@@ -335,7 +334,7 @@ impl WriteLedger {
             };
             held.evicted_ns = self.evicted.get(key.as_bytes()).copied();
             held.look(key, home, world.now_ns(), world, &|ack, missed| {
-                explain((key, slot), ack, missed, home.look.place, history, world)
+                explain(key, slot, ack, missed, home.look.place, history, world)
             });
         }
     }
@@ -392,7 +391,8 @@ impl WriteLedger {
 
 /// The cause of a missing write of the scenario's clients, with remedies.
 fn explain(
-    (key, slot): (&str, Slot),
+    key: &str,
+    slot: Slot,
     ack: &AcknowledgedWrite,
     MissedWrite { symptom, ends_ns }: MissedWrite,
     home: Place,

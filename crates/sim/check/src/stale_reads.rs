@@ -96,7 +96,7 @@ fn find_among(
                 (OperationKind::List, OperationOutcome::Listed(elements)) => ReadResult::Elements(elements),
                 _ => {
                     let is_lost = |number| lost.contains(&(number, &**name));
-                    return about.note((operation.ended_ns, index), kind, outcome, is_lost);
+                    return about.note(operation.ended_ns, index, kind, outcome, is_lost);
                 }
             };
             reads.push(Read { operation, index, key, saw });
@@ -108,7 +108,8 @@ fn find_among(
 impl AcknowledgedWrites {
     fn note(
         &mut self,
-        (at_ns, index): (u64, usize),
+        at_ns: u64,
+        index: usize,
         kind: &OperationKind,
         outcome: &OperationOutcome,
         is_lost: impl Fn(u64) -> bool,

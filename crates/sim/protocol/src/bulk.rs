@@ -140,7 +140,7 @@ impl WriteRates {
     }
 
     /// What the slots from `first` to `last` get in a second.
-    fn of_range(&self, (first, last): (Slot, Slot)) -> Weight {
+    fn of_range(&self, first: Slot, last: Slot) -> Weight {
         self.before[last.index() + 1] - self.before[first.index()]
     }
 
@@ -148,11 +148,11 @@ impl WriteRates {
     /// get nothing.
     pub fn of_slots(&self, slots: &SlotSet, bits: u64) -> Option<(Weight, Slot)> {
         let runs = slots.runs();
-        let total: Weight = runs.iter().map(|run| self.of_range(*run)).sum();
+        let total: Weight = runs.iter().map(|&(first, last)| self.of_range(first, last)).sum();
         let mut byte = ((u128::from(bits) * u128::from(total.bytes)) >> 64) as u64;
-        for run in runs {
-            let Some(rest) = byte.checked_sub(self.of_range(run).bytes) else {
-                let byte = self.before[run.0.index()].bytes + byte;
+        for (first, last) in runs {
+            let Some(rest) = byte.checked_sub(self.of_range(first, last).bytes) else {
+                let byte = self.before[first.index()].bytes + byte;
                 let index = self.before.partition_point(|sum| sum.bytes <= byte) - 1;
                 return Some((total, Slot::new(index as u16)?));
             };

@@ -104,8 +104,10 @@ impl Protocols {
         let table = FormedTable::from(members);
         let settings = Arc::new(Setup::settings());
         let first = |me| {
-            let config = (Arc::clone(&settings), setup.behaviour);
-            let node = Stepwise::formed(&table, me, setup.first_epoch(), config, &mut protocols.registry);
+            let settings = Arc::clone(&settings);
+            let epoch = setup.first_epoch();
+            let node =
+                Stepwise::formed(&table, me, epoch, settings, setup.behaviour, &mut protocols.registry);
             let restarted = protocols.restart(&node, node.nodes_conf(&protocols.registry));
             (protocols.intern_state(node), restarted)
         };

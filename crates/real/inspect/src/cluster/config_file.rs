@@ -56,7 +56,9 @@ impl ConfigFile {
     /// Takes note of a request. If the main thread writes a `vars` line, returns its epochs.
     pub(super) fn on_request(
         &mut self,
-        (id, task, request): (RequestId, Task, &FileRequest),
+        id: RequestId,
+        task: Task,
+        request: &FileRequest,
         file_name: &str,
         observations: &mut Vec<Observation>,
     ) -> Option<SavedEpochs> {

@@ -114,7 +114,7 @@ impl ClusterInspector {
             Output::File(id, task, request) => {
                 let name = &settings.cluster_config_file;
                 if let Some(saved) =
-                    self.config_file.on_request((*id, *task, request), name, &mut self.observations)
+                    self.config_file.on_request(*id, *task, request, name, &mut self.observations)
                 {
                     self.protocol.epochs.take_saved(saved);
                 }

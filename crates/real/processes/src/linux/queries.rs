@@ -166,7 +166,7 @@ fn converse(
         let sanitizer = processes.sanitizer();
         let mut calls = Calls::new(processes.calls()).peekable();
         while let Some(call) = calls.next_if(|call| sanitizer.writes(call)) {
-            if sanitizer.follow(&call, (slot, true), kernel).map_err(Loss::Failed)? {
+            if sanitizer.follow(&call, slot, true, kernel).map_err(Loss::Failed)? {
                 return Err(Loss::Reported);
             }
         }

@@ -68,7 +68,8 @@ impl Sanitizer {
     pub(super) fn follow(
         &self,
         call: &Call<'_>,
-        (slot, is_query): (usize, bool),
+        slot: usize,
+        is_query: bool,
         kernel: &mut Kernel,
     ) -> Result<bool, BinaryError> {
         let text = String::from_utf8_lossy(call.inputs[0]);

@@ -320,7 +320,7 @@ impl State {
         let mut outcome = outcome;
         for call in Calls::new(self.processes.calls()) {
             if sanitizer.writes(&call) {
-                if sanitizer.follow(&call, (slot, false), &mut self.kernel)? {
+                if sanitizer.follow(&call, slot, false, &mut self.kernel)? {
                     outcome = Err(Loss::Reported);
                     break;
                 }

@@ -53,7 +53,8 @@ impl DiskFaults {
         &self,
         place: Place,
         trouble: DiskTrouble,
-        (from_ns, to_ns): (u64, u64),
+        from_ns: u64,
+        to_ns: u64,
     ) -> impl Iterator<Item = &DiskFault> {
         self.faults.iter().filter(move |it| {
             (it.place, it.trouble) == (place, trouble) && it.start.at_ns <= to_ns && from_ns <= it.until_ns

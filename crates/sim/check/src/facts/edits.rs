@@ -74,7 +74,8 @@ impl Edits {
         &self,
         key: &[u8],
         slot: Slot,
-        (from_ns, to_ns): (u64, u64),
+        from_ns: u64,
+        to_ns: u64,
         skew_ns: u64,
     ) -> impl Iterator<Item = &Arc<Record>> {
         let skew_ns = skew_ns.saturating_add(ROUNDING_NS);

@@ -54,7 +54,7 @@ fn groups_where(scene: Scene<'_>, in_contact: impl Fn(Place, Place) -> bool) -> 
         for known in node.table() {
             let Some(other) = scene.world.place_of(known) else { continue };
             if !sets.equiv(place.0, other.0)
-                && know_each_other(scene, (*place, *node), other)
+                && know_each_other(scene, *place, *node, other)
                 && in_contact(*place, other)
             {
                 sets.union(place.0, other.0);
@@ -73,7 +73,7 @@ fn groups_where(scene: Scene<'_>, in_contact: impl Fn(Place, Place) -> bool) -> 
     groups.into_iter().map(|(_, group)| group).filter(|group| group.members.len() > 1).collect()
 }
 
-fn know_each_other(scene: Scene<'_>, (place, node): (Place, &dyn NodeView), other: Place) -> bool {
+fn know_each_other(scene: Scene<'_>, place: Place, node: &dyn NodeView, other: Place) -> bool {
     scene.world.process(other) == Process::Running
         && scene.connected(place, other)
         && scene

@@ -127,7 +127,7 @@ impl DataSet {
     fn note_eviction(&mut self, name: &[u8], place: Place, world: &dyn WorldView) {
         if world.node(place).is_some_and(|node| master_of(node).is_none()) {
             let slot = key_slot(name);
-            let named = self.keys_in((slot, slot)).filter(|((_, (_, other)), _)| **other == *name);
+            let named = self.keys_in(slot, slot).filter(|((_, _, other), _)| **other == *name);
             named.for_each(|(_, key)| key.is_evicted = true);
         }
     }
@@ -142,7 +142,8 @@ impl DataSet {
 
     fn keys_in(
         &mut self,
-        (first, last): (Slot, Slot),
+        first: Slot,
+        last: Slot,
     ) -> impl Iterator<Item = (&(Slot, KeyName), &mut FollowedKey)> {
         self.keys.range_mut((first, KeyName::default())..).take_while(move |((slot, _), _)| *slot <= last)
     }
@@ -155,7 +156,7 @@ impl DataSet {
         world: &dyn WorldView,
     ) {
         let mut known = None;
-        for ((slot, name), key) in self.keys_in(range) {
+        for ((slot, name), key) in self.keys_in(range.0, range.1) {
             known = known
                 .filter(|(other, _)| other == slot)
                 .or_else(|| Some((*slot, owner(*slot, history, servers))));

@@ -73,7 +73,8 @@ impl Remains {
         &self,
         place: Place,
         trail: Trail,
-        (since_ns, kept_until_ns): (u64, u64),
+        since_ns: u64,
+        kept_until_ns: u64,
         faults: &DiskFaults,
     ) -> bool {
         let changed = self.between_policies_ns.filter(|(_, to_ns)| trail.invoked_ns <= *to_ns);
@@ -126,12 +127,7 @@ impl Disk {
     }
 
     /// Notes a write that changed a key. Its reply may come from an earlier process.
-    pub(super) fn note_write(
-        &mut self,
-        place: Place,
-        (invoked_ns, told_ns): (u64, u64),
-        world: &dyn WorldView,
-    ) {
+    pub(super) fn note_write(&mut self, place: Place, invoked_ns: u64, told_ns: u64, world: &dyn WorldView) {
         if invoked_ns >= self.last_write_ns {
             self.note_stall(place, world);
             self.last_write_ns = invoked_ns;
@@ -206,7 +202,7 @@ impl Disk {
         faults: &DiskFaults,
         world: &dyn WorldView,
     ) -> Remains {
-        let failures = faults.during(place, DiskTrouble::FsyncFails, (0, end.at_ns));
+        let failures = faults.during(place, DiskTrouble::FsyncFails, 0, end.at_ns);
         let failed_until_ns = failures.map(|fault| fault.until_ns.min(end.at_ns)).max().unwrap_or(0);
         self.note_stall(place, world);
         let synced_until_ns = self.logged_until_ns(end.at_ns, true);

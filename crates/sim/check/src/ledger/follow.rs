@@ -55,9 +55,10 @@ pub(super) fn fate(write: Missing<'_>, history: &History, world: &dyn WorldView)
     let edited_since = |since_ns| {
         let key = write.key?;
         let edits = &history.edits;
-        let period = (trail.invoked_ns, world.now_ns());
         let change = edits.changes(key, slot).filter(|it| it.at_ns >= since_ns).max_by_key(|it| it.at_ns);
-        let edit = change.or_else(|| edits.expiries(key, slot, period, history.clock_spread_ns()).next())?;
+        let skew_ns = history.clock_spread_ns();
+        let edit =
+            change.or_else(|| edits.expiries(key, slot, trail.invoked_ns, world.now_ns(), skew_ns).next())?;
         Some(Fate::by(LossCause::Deleted, edit))
     };
     let steps = history.steps.about(slot);
@@ -177,7 +178,7 @@ impl<'a> Copies<'a> {
             StepKind::FullSync { master } => self.copy_all(place, master, event),
             StepKind::Flush => self.delete(place, Fate::by(LossCause::Deleted, event)),
             StepKind::Promotion(promotion) => self.promote(place, promotion.replaced, promotion, event),
-            StepKind::Handover { from, ref how, .. } => self.hand_over(number, (from, place), how, event),
+            StepKind::Handover { from, ref how, .. } => self.hand_over(number, from, place, how, event),
             StepKind::Surrender { to, epoch } => self.surrender(place, to, epoch, event),
             // The event names no keys, so it does not undo what is known about the target.
             StepKind::Migrate { target, accepted }
@@ -210,8 +211,13 @@ impl<'a> Copies<'a> {
         fate.is_disk_useless |=
             remains.lacks_log_base || remains.faulty_until_ns > self.write.trail.invoked_ns;
         let Some(copy) = self.copies.get_mut(&place).filter(|copy| copy.must_have) else { return };
-        let times_ns = (copy.since_ns, kept_until_ns);
-        copy.must_have = remains.must_have(place, self.write.trail, times_ns, &self.history.disk_faults);
+        copy.must_have = remains.must_have(
+            place,
+            self.write.trail,
+            copy.since_ns,
+            kept_until_ns,
+            &self.history.disk_faults,
+        );
         let left_unsynced_ns = remains.left_unsynced_ns(place, self.write.trail, &self.history.disk_faults);
         copy.fate =
             if copy.must_have { Fate { cause: LossCause::Unknown, left_unsynced_ns, ..fate } } else { fate };
@@ -345,7 +351,7 @@ impl<'a> Copies<'a> {
     }
 
     /// The copy at `to` counts instead of that at `from`.
-    fn hand_over(&mut self, number: usize, (from, to): (Place, Place), how: &Handover, event: &Arc<Record>) {
+    fn hand_over(&mut self, number: usize, from: Place, to: Place, how: &Handover, event: &Arc<Record>) {
         if let Handover::Promotion(promotion) = *how
             && (promotion.replaced == Some(from)
                 || self.undone_move(number, to, promotion.replaced).is_none())
@@ -354,7 +360,7 @@ impl<'a> Copies<'a> {
         } else if let Some(before) =
             self.copies.get(&from).filter(|it| !self.must_have(to) || (it.must_have && self.has_migrated))
         {
-            match before.must_have.then(|| self.why_left_behind(number, (from, to), how, event)) {
+            match before.must_have.then(|| self.why_left_behind(number, from, to, how, event)) {
                 // The empty process does not serve the slot.
                 None if matches!(how, Handover::Restart)
                     && before.fate.cause == LossCause::EmptySuccessor
@@ -374,7 +380,8 @@ impl<'a> Copies<'a> {
     fn why_left_behind(
         &self,
         number: usize,
-        (from, to): (Place, Place),
+        from: Place,
+        to: Place,
         how: &Handover,
         event: &Arc<Record>,
     ) -> Fate {
@@ -406,7 +413,7 @@ impl<'a> Copies<'a> {
             }
             Handover::Promotion(promotion) => undone(promotion.replaced).unwrap_or(LossCause::Unknown),
             Handover::UnvotedEpoch(ref raised) => {
-                if let Some(command) = self.assignment(number, (from, to)) {
+                if let Some(command) = self.assignment(number, from, to) {
                     return Fate::by(LossCause::Migration, command);
                 }
                 return Fate::by(undone(None).unwrap_or(LossCause::EpochWithoutConsent), raised);
@@ -419,7 +426,7 @@ impl<'a> Copies<'a> {
     }
 
     /// The command by which a node last got the slot, if it took it from `from`: the claim that a new epoch makes count.
-    fn assignment(&self, number: usize, (from, to): (Place, Place)) -> Option<&Arc<Record>> {
+    fn assignment(&self, number: usize, from: Place, to: Place) -> Option<&Arc<Record>> {
         let mut earlier = self.steps.iter().rev().filter(|(it, step)| *it < number && step.place == to);
         let (_, last) = earlier.find(|(_, step)| matches!(step.kind, StepKind::Handover { .. }))?;
         matches!(last.kind, StepKind::Handover { from: it, how: Handover::Command { .. }, .. } if it == from)
@@ -484,7 +491,7 @@ impl<'a> Copies<'a> {
                         if Some(step.place) == to
                             && (real == epoch || raised.is_some_and(|it| *number < it)) =>
                     {
-                        Some(self.why_left_behind(*number, (place, step.place), how, &step.record))
+                        Some(self.why_left_behind(*number, place, step.place, how, &step.record))
                     }
                     _ => None,
                 });

@@ -26,6 +26,15 @@ pub(super) struct AcknowledgedWrite {
     gone: Option<Box<LossRecord>>,
 }
 
+/// The first acknowledged write of a key.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct FirstWrite {
+    /// The node that acknowledged it.
+    pub(crate) by: Place,
+    /// When the client sent it.
+    pub(crate) invoked_ns: u64,
+}
+
 #[derive(Clone, Debug)]
 struct LossRecord {
     owner: Place,
@@ -71,7 +80,7 @@ pub(super) struct KeyWrites {
     acks: Vec<AcknowledgedWrite>,
     blocks: Vec<WriteBlock>,
     /// [`KeyWrites::first_write`] and the greatest number as of the last packing, which drops writes.
-    first_write: Option<(Place, u64)>,
+    first_write: Option<FirstWrite>,
     greatest_old: u64,
     /// How many of the first writes are numbers of the whole key that the last comparison found, and the greatest of
     /// them. A copy with a number that great has them all.
@@ -295,10 +304,11 @@ impl KeyWrites {
         }
     }
 
-    /// The node that acknowledged the first write, and when that was sent, in ns.
-    pub(super) fn first_write(&self) -> Option<(Place, u64)> {
-        self.first_write
-            .or_else(|| self.acks.first().and_then(|ack| Some((ack.trail.by?, ack.trail.invoked_ns))))
+    pub(super) fn first_write(&self) -> Option<FirstWrite> {
+        self.first_write.or_else(|| {
+            let trail = self.acks.first()?.trail;
+            Some(FirstWrite { by: trail.by?, invoked_ns: trail.invoked_ns })
+        })
     }
 
     /// Whether the present value is an older one that was written late.
@@ -451,7 +461,8 @@ impl KeyWrites {
         key: &Arc<str>,
         owner: Place,
         noticed_ns: u64,
-        (fate, remedies): (Fate, Vec<&'static str>),
+        fate: Fate,
+        remedies: Vec<&'static str>,
     ) -> (Loss, Fate) {
         ack.lost(key, &LossRecord { owner, at_ns: noticed_ns, newest: 0, fate, remedies })
     }

@@ -115,7 +115,8 @@ impl WriteLedger {
         }
         self.history.hosts[recorded.place].disk.note_write(
             recorded.place,
-            (recorded.at_ns, recorded.at_ns),
+            recorded.at_ns,
+            recorded.at_ns,
             world,
         );
         let write = &recorded.write;
@@ -130,7 +131,7 @@ impl WriteLedger {
         let history = keys.entry(Arc::clone(&write.key)).or_insert_with(new);
         let slot = history.slot;
         let parent = history.find(seen, || past.serves_since(slot, seen.place));
-        let trail = Trail::new(Some(recorded.place), (recorded.at_ns, recorded.at_ns), None, past, world);
+        let trail = Trail::new(Some(recorded.place), recorded.at_ns, recorded.at_ns, None, past, world);
         history.versions.push(KeyVersion {
             place: recorded.place,
             at_ns: recorded.at_ns,

@@ -56,7 +56,7 @@ impl Receipts {
         replies.arrivals.push((earlier_replies, received_ns));
         let Some(replicas) = replicas else { return };
         let Trail { is_on_all_replicas, .. } =
-            Trail::new(Some(node), (sent_ns, received_ns), Some(replicas), history, world);
+            Trail::new(Some(node), sent_ns, received_ns, Some(replicas), history, world);
         let covers_from_ns =
             Some(history.hosts[node].link.up_ns).filter(|up_ns| *up_ns <= sent_ns).unwrap_or(0);
         replies.waits.retain(|wait| wait.replicas > replicas || wait.covers_from_ns < covers_from_ns);

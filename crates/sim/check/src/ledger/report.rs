@@ -6,6 +6,7 @@ use std::sync::Arc;
 use rcsim_observe::{Loss, LossCause, Place, Record};
 use rcsim_protocol::key_slot;
 
+use super::key_writes::FirstWrite;
 use super::trail::Fate;
 use super::{DESCRIPTION, WriteLedger};
 use crate::scene::Scene;
@@ -15,8 +16,8 @@ use crate::violation::{Findings, Violation};
 pub(crate) struct LostWrite {
     pub(crate) loss: Loss,
     pub(crate) fate: Fate,
-    /// The node that acknowledged the first write of the key, and when that was sent, in ns.
-    pub(crate) first_write: Option<(Place, u64)>,
+    /// The first write of the same key, which tells where the key came from.
+    pub(crate) first_write: Option<FirstWrite>,
     /// The starts of the atomic imports during which the target had too few good replicas.
     pub(crate) unreplicated_imports: Arc<[Arc<Record>]>,
 }

@@ -54,7 +54,8 @@ impl Trail {
     /// The trail of a write that was just acknowledged. `replicas` is the reply to its WAIT.
     pub(super) fn new(
         by: Option<Place>,
-        (invoked_ns, told_ns): (u64, u64),
+        invoked_ns: u64,
+        told_ns: u64,
         replicas: Option<u32>,
         history: &History,
         world: &dyn WorldView,

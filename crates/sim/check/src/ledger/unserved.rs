@@ -98,8 +98,15 @@ impl WriteLedger {
                 for (ack, missed) in unread.without_copy {
                     let Some(owner) = last_owner.or(ack.trail.by) else { continue };
                     let home = self.history.owner(*slot).unwrap_or(owner);
-                    let cause = explain((key, *slot), &ack, missed, home, &self.history, world);
-                    unserved.losses.push(KeyWrites::loss_of(&ack, key, owner, world.now_ns(), cause));
+                    let (fate, remedies) = explain(key, *slot, &ack, missed, home, &self.history, world);
+                    unserved.losses.push(KeyWrites::loss_of(
+                        &ack,
+                        key,
+                        owner,
+                        world.now_ns(),
+                        fate,
+                        remedies,
+                    ));
                 }
             }
         }

@@ -119,7 +119,7 @@ impl Invariant for Detection {
             let next = self.next(*place, *silence, scene.facts);
             let Some((flag, since_ns)) = next else { continue };
             if since_ns + flag.limit_ns(scene.facts) <= scene.now_ns {
-                let then = self.look((flag, since_ns), (*place, silence.node), scene, findings);
+                let then = self.look(flag, since_ns, *place, silence.node, scene, findings);
                 self.stages.insert(*place, (start(*silence, scene.facts), then));
             }
         }
@@ -145,8 +145,10 @@ impl Detection {
     /// Checks the expected flag, and returns the next one.
     fn look(
         &self,
-        (flag, since_ns): (ExpectedFlag, u64),
-        (home, dead): (Place, NodeIx),
+        flag: ExpectedFlag,
+        since_ns: u64,
+        home: Place,
+        dead: NodeIx,
         scene: Scene<'_>,
         findings: &mut dyn Findings,
     ) -> Option<(ExpectedFlag, u64)> {

@@ -45,7 +45,8 @@ impl<'a> Write<'a> {
         key: &Arc<str>,
         kind: &OperationKind,
         outcome: &OperationOutcome,
-        (invoked_ns, told_ns): (u64, u64),
+        invoked_ns: u64,
+        told_ns: u64,
     ) -> Option<Write<'a>> {
         let slot = key_slot(key.as_bytes());
         let change = ValueChange::of(kind, outcome)?;
@@ -97,7 +98,7 @@ pub(super) fn compare<'a>(
         let first_missing = comparison.missing.len();
         let mut is_there = false;
         for (key, kind, outcome) in parts(&operation).filter(|part| is_open || part.2.is_ok()) {
-            let write = Write::new(key, kind, outcome, (invoked_ns, told_ns));
+            let write = Write::new(key, kind, outcome, invoked_ns, told_ns);
             let Some(mut write) = write.filter(|it| is_shown(it.slot)) else { continue };
             write.by_others = changes.since(&write, life, scene);
             match keys[&**key].has(&write, clock_ns) {
@@ -274,7 +275,7 @@ impl<'a> OtherChanges<'a> {
         let is_in_life = |it: &&Record| it.place == Some(life.place) && it.at_ns >= life.started_ns;
         let edit = edits.changes(key, slot).map(|it| &**it).filter(is_in_life);
         let last = all.into_iter().flatten().copied().chain(edit).max_by_key(|record| record.at_ns);
-        let expiries = |from_ns| edits.expiries(key, slot, (from_ns, scene.now_ns), self.clock_spread_ns);
+        let expiries = |from_ns| edits.expiries(key, slot, from_ns, scene.now_ns, self.clock_spread_ns);
         let keeps_ttl = !matches!(write.kind, OperationKind::Set(_)) && write.change.for_ms.is_none();
         let expiry = expiries(write.invoked_ns).find(|it| keeps_ttl || it.at_ns >= write.invoked_ns);
         ByOthers {

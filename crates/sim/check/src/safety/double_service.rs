@@ -145,10 +145,10 @@ impl Invariant for DoubleService {
 
     fn judge(&mut self, scene: Scene<'_>, findings: &mut dyn Findings) {
         self.find_conflicts(scene);
-        for (pair, conflict) in self.open.iter_mut() {
+        for (&(lower, higher), conflict) in self.open.iter_mut() {
             if conflict.due_ns().is_some_and(|due_ns| due_ns <= scene.now_ns) {
                 conflict.reported_ns = Some(scene.now_ns);
-                report(*pair, *conflict, self.isolated.get(&pair.0), scene, findings);
+                report(lower, higher, *conflict, self.isolated.get(&lower), scene, findings);
             }
         }
     }
@@ -205,7 +205,7 @@ impl DoubleService {
     fn find_conflicts(&mut self, scene: Scene<'_>) {
         let all_before = std::mem::take(&mut self.open);
         let now_ns = scene.now_ns;
-        for (a, b) in scene.facts.claims.overlaps().filter(|pair| both_serve(*pair, scene)) {
+        for (a, b) in scene.facts.claims.overlaps().filter(|(a, b)| both_serve(*a, *b, scene)) {
             let pair = if epoch(a, scene) <= epoch(b, scene) { (a, b) } else { (b, a) };
             let before = all_before.get(&pair);
             let is_apart = !scene.connected(a, b);
@@ -216,12 +216,12 @@ impl DoubleService {
                 limit_ns: (0, 0),
                 reported_ns: before.and_then(|it| it.reported_ns),
             };
-            conflict.limit_ns = self.limit_ns(pair, conflict, scene);
+            conflict.limit_ns = self.limit_ns(pair.0, pair.1, conflict, scene);
             self.open.insert(pair, conflict);
         }
     }
 
-    fn limit_ns(&self, (lower, higher): (Place, Place), conflict: Conflict, scene: Scene<'_>) -> (u64, u64) {
+    fn limit_ns(&self, lower: Place, higher: Place, conflict: Conflict, scene: Scene<'_>) -> (u64, u64) {
         let facts = scene.facts;
         let round_ns = scene.facts.timing.heartbeats();
         let awake_ns = |place| facts.awake_since(place).max(scene.without_cron_until_ns(place));
@@ -262,7 +262,7 @@ fn epoch(place: Place, scene: Scene<'_>) -> Epoch {
 }
 
 /// Whether both would accept a write for the slots that both claim.
-fn both_serve((a, b): (Place, Place), scene: Scene<'_>) -> bool {
+fn both_serve(a: Place, b: Place, scene: Scene<'_>) -> bool {
     if scene.running(a).is_none() || scene.running(b).is_none() {
         return false;
     }
@@ -274,7 +274,8 @@ fn both_serve((a, b): (Place, Place), scene: Scene<'_>) -> bool {
 }
 
 fn report(
-    pair @ (lower, higher): (Place, Place),
+    lower: Place,
+    higher: Place,
     conflict: Conflict,
     isolation: Option<&Isolation>,
     scene: Scene<'_>,
@@ -291,7 +292,7 @@ fn report(
     let case = isolation.map_or("", |_| ", and N has been cut off from the majority for # ms");
     let was_connected = !conflict.is_apart;
     let persists = move |scene: Scene<'_>| {
-        both_serve(pair, scene)
+        both_serve(lower, higher, scene)
             && (epoch(lower, scene), epoch(higher, scene)) == epochs
             && scene.connected(lower, higher) == was_connected
     };

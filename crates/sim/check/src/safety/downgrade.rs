@@ -50,7 +50,7 @@ impl Invariant for Downgrade {
             record.event
             && let Some(place) = record.place
         {
-            return findings.report(scene, hearsay(place, to, (count, first), scene));
+            return findings.report(scene, hearsay(place, to, count, first, scene));
         }
         let Event::SlotsMoved {
             from: Some(from),
@@ -104,7 +104,7 @@ impl Invariant for Downgrade {
 }
 
 /// A replica's view of its master's slots may be outdated, or newer than the epoch that goes with it.
-fn hearsay(place: Place, owner: NodeIx, (count, first): (u32, u16), scene: Scene<'_>) -> Violation {
+fn hearsay(place: Place, owner: NodeIx, count: u32, first: u16, scene: Scene<'_>) -> Violation {
     let text = format!(
         "{} gave {count} slots (the first is {first}) to {} because a replica of that node listed them.",
         scene.place_name(place),

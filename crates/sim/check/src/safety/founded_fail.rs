@@ -83,6 +83,14 @@ struct Suspicions {
     reports: Vec<FixedBitSet>,
 }
 
+/// What a node says that it counted when it set FAIL.
+#[derive(Clone, Copy)]
+struct FailTally {
+    reports: u32,
+    own_vote: bool,
+    needed: u32,
+}
+
 #[derive(Clone, Default)]
 pub(crate) struct FoundedFail {
     views: LiteMap<Place, Suspicions>,
@@ -127,8 +135,8 @@ impl Invariant for FoundedFail {
             }
             Event::Fail { subject, reports, own_vote, needed } => {
                 *self.marked.entry((place, subject)).or_default() += 1;
-                let quorum = node
-                    .and_then(|node| view.judge_quorum(node, subject, (reports, own_vote, needed), scene));
+                let tally = FailTally { reports, own_vote, needed };
+                let quorum = node.and_then(|node| view.judge_quorum(node, subject, tally, scene));
                 for (what, detail) in view.judge_suspicion(subject).into_iter().chain(quorum) {
                     findings.report(scene, violation(place, subject, &what, scene).with(detail));
                 }
@@ -200,9 +208,10 @@ impl Suspicions {
         &self,
         view: &dyn NodeView,
         subject: NodeIx,
-        (reports, own_vote, needed_there): (u32, bool, u32),
+        tally: FailTally,
         scene: Scene<'_>,
     ) -> Option<(Clause, Unfounded)> {
+        let FailTally { reports, own_vote, needed: needed_there } = tally;
         let changes = scene.turn.with_later_role_changes();
         let me = view.me();
         let turn = Turn::at(&changes, 0);

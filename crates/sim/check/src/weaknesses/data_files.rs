@@ -99,8 +99,8 @@ fn lying_disk(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
         covers(lie, missing, scene) || scene.records_since(place, lie.start.at_ns).any(is_save)
     };
     power_losses(scene, place, last_load(scene, place).map_or(0, |it| it.at_ns)).find_map(|off| {
-        let period = (off.at_ns.saturating_sub(WRITE_BACK_NS), off.at_ns);
-        scene.facts.disk_faults.during(place, DiskTrouble::Lies, period).find(is_hit).map(mark_of)
+        let from_ns = off.at_ns.saturating_sub(WRITE_BACK_NS);
+        scene.facts.disk_faults.during(place, DiskTrouble::Lies, from_ns, off.at_ns).find(is_hit).map(mark_of)
     })
 }
 
@@ -108,7 +108,7 @@ fn failed_fsync(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let place = violation.places[0];
     let missing = violation.detail::<Missing>()?;
     let off = power_losses(scene, place, missing.started_ns).next()?;
-    let mut faults = scene.facts.disk_faults.during(place, DiskTrouble::FsyncFails, (0, off.at_ns));
+    let mut faults = scene.facts.disk_faults.during(place, DiskTrouble::FsyncFails, 0, off.at_ns);
     let is_unawaited = matches!(missing.problem, Problem::Overdue(deadline) if !deadline.is_awaited);
     faults.find(|fault| is_unawaited && covers(fault, missing, scene)).map(mark_of)
 }
@@ -142,7 +142,7 @@ fn torn_behind(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
         load.is_some_and(|it| it.event.kind() == EventKind::DataDamaged)
     };
     let has_failed =
-        |off: &Record| faults.during(place, DiskTrouble::FsyncFails, (since_ns, off.at_ns)).count() > 0;
+        |off: &Record| faults.during(place, DiskTrouble::FsyncFails, since_ns, off.at_ns).count() > 0;
     power_losses(scene, place, since_ns)
         .find(|off| (faults.interruptions.contains(off) || has_failed(off)) && (is_gap || was_found(off)))
         .map(Mark::of)

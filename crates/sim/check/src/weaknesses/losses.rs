@@ -128,9 +128,10 @@ fn refused_import(violation: &Violation, _: Scene<'_>) -> Option<Mark> {
 /// A master passes RESTORE on with the payload that it got, which has the RDB version of the key's source (DV-68).
 fn refused_key(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let LostWrite { loss, first_write, .. } = violation.detail()?;
-    let (source, written_ns) = (*first_write)?;
+    let first_write = (*first_write)?;
+    let source = first_write.by;
     let servers = &scene.facts.servers;
-    let since_ns = last_full_sync_ns(loss.owner, scene).max(written_ns);
+    let since_ns = last_full_sync_ns(loss.owner, scene).max(first_write.invoked_ns);
     let promotion = scene.records_until(loss.owner, scene.now_ns).find_map(|it| match it.event {
         Event::Promoted { old_master, .. } => Some((scene.world.place_of(old_master?)?, it.at_ns)),
         _ => None,

@@ -137,7 +137,7 @@ impl<'a> Sides<'a> {
             let place = record.place?;
             let me = self.scene.facts.identity(record.place?)?;
             let (other, _) = self.near().find(|(_, near)| near.me() == node && self.is_beyond(me, *near))?;
-            let cause = interruption((place, me), other, temporary, self.scene)?;
+            let cause = interruption(place, me, other, temporary, self.scene)?;
             // Later versions repair this, at the end that has completed the handshake (DV-9).
             Some(self.mark(cause).at_fault(place, self.scene.now_ns))
         })
@@ -190,7 +190,8 @@ impl<'a> Sides<'a> {
 
 /// The event by which the other end of a completed handshake never added this node, or lost it again.
 fn interruption(
-    (place, me): (Place, NodeIx),
+    place: Place,
+    me: NodeIx,
     other: Place,
     temporary: NodeIx,
     scene: Scene<'_>,

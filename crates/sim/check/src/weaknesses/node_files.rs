@@ -99,10 +99,10 @@ fn false_fsync(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let granted =
         scene.newest(voter, |it| matches!(*it, Event::VoteGranted { epoch: at, .. } if at == epoch))?;
     // A server binary shows a vote only after the save that has it.
-    let period = (granted.at_ns.saturating_sub(facts.timing.round_trip_ns), synced_ns);
-    let mut lies = facts.disk_faults.during(voter, DiskTrouble::Lies, period);
+    let from_ns = granted.at_ns.saturating_sub(facts.timing.round_trip_ns);
+    let mut lies = facts.disk_faults.during(voter, DiskTrouble::Lies, from_ns, synced_ns);
     let lie = lies.next()?;
-    if period.0 > synced_ns {
+    if from_ns > synced_ns {
         return None;
     }
     Some(Mark::of(&lie.start).at_fault(voter, synced_ns).touching(voter).for_epoch(epoch))

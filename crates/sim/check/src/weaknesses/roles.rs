@@ -233,7 +233,7 @@ fn foreign_successor(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     }
     let home = scene.world.place_of(heir)?;
     let is_foreign = if scene.series_at(place, loss.at_ns)?.has(Change::ShardsStayTogether) {
-        has_other_shard_id((home, heir), owner, loss, scene)
+        has_other_shard_id(home, heir, owner, loss, scene)
     } else {
         let has_changed = |it: &Record| matches!(it.event, Event::SlotsMoved { from, .. } if from == Some(heir) && it.at_ns > loss.at_ns);
         scene.facts.claims.of(home)?.slots != slots.0
@@ -243,7 +243,7 @@ fn foreign_successor(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
 }
 
 /// Whether the node of `loss` had another shard ID for the heir than its own.
-fn has_other_shard_id((home, heir): (Place, NodeIx), owner: NodeIx, loss: &Record, scene: Scene<'_>) -> bool {
+fn has_other_shard_id(home: Place, heir: NodeIx, owner: NodeIx, loss: &Record, scene: Scene<'_>) -> bool {
     let place = loss.place.unwrap_or(home);
     let earlier = |at: Place| scene.records_until(at, loss.at_ns);
     if !successions(owner, scene).any(|it| it.place == Some(home)) {

@@ -33,7 +33,7 @@ pub(super) async fn check(shell: &Shell, tables: &Tables<'_>, names_keys: bool) 
         if digest.is_error() {
             flaws.push(node.flaw(AuditCheck::CommandFailed, &format!("replies {digest} to DEBUG DIGEST")));
         } else if let Some(master) = find_master(own, &node.ask(shell, "ROLE").await, tables) {
-            flaws.extend(compare_replica(shell, (node, &digest), master, names_keys).await);
+            flaws.extend(compare_replica(shell, node, &digest, master, names_keys).await);
         }
     }
     flaws
@@ -109,7 +109,8 @@ fn find_master<'a>(own: &Row<'_>, role: &Reply, tables: &Tables<'a>) -> Option<&
 
 async fn compare_replica(
     shell: &Shell,
-    (replica, digest): (&AuditedNode, &Reply),
+    replica: &AuditedNode,
+    digest: &Reply,
     master: &AuditedNode,
     names_keys: bool,
 ) -> Vec<Flaw> {

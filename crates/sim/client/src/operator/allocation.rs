@@ -34,7 +34,7 @@ pub(crate) fn shares(masters: usize) -> Vec<(u16, u16)> {
 }
 
 /// The slots from `first` to `last`.
-pub(crate) fn slots_between((first, last): (u16, u16)) -> SlotSet {
+pub(crate) fn slots_between(first: u16, last: u16) -> SlotSet {
     (first..=last).filter_map(Slot::new).collect()
 }
 

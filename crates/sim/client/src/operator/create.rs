@@ -109,7 +109,7 @@ impl Manager {
         for (index, (place, range)) in chosen.iter().zip(shares(masters)).enumerate() {
             self.terminal.line(&format!("{numbered_master}[{index}] -> Slots {} - {}", range.0, range.1));
             let node = &mut self.nodes[*place];
-            node.holdings.slots = slots_between(range);
+            node.holdings.slots = slots_between(range.0, range.1);
             node.is_dirty = true;
         }
         for step in replicas_for(&self.nodes, chosen, rest, replicas) {

@@ -199,11 +199,11 @@ impl Manager {
         manner: MoveOptions,
     ) -> Result<(), MoveFailed> {
         let count = self.count_databases(source).await;
-        let mut result = self.migrate_keys_of_database(source, target, (slot, 0), manner).await;
+        let mut result = self.migrate_keys_of_database(source, target, slot, 0, manner).await;
         for database in 1..count {
             if result.is_ok() {
                 result = match self.ask(source, &format!("SELECT {database}")).await {
-                    Ok(_) => self.migrate_keys_of_database(source, target, (slot, database), manner).await,
+                    Ok(_) => self.migrate_keys_of_database(source, target, slot, database, manner).await,
                     Err(refusal) => Err(move_failed(refusal)),
                 };
             }
@@ -234,7 +234,8 @@ impl Manager {
         &mut self,
         source: usize,
         target: usize,
-        (slot, database): (Slot, u32),
+        slot: Slot,
+        database: u32,
         manner: MoveOptions,
     ) -> Result<(), MoveFailed> {
         let pipeline = self.options.pipeline;
@@ -252,12 +253,12 @@ impl Manager {
                 return Ok(());
             }
             self.limit_bulk_of_batch(source, target, &mut keys).await;
-            match self.migrate(source, (target, database), &keys, false).await {
+            match self.migrate(source, target, database, &keys, false).await {
                 Ok(_) => {}
                 // The next request fails on the lost connection and ends the loop.
                 Err(RequestError::NoConnection) => continue,
                 Err(RequestError::Error(text)) => {
-                    self.migrate_again(source, target, (slot, database), &keys, text).await?
+                    self.migrate_again(source, target, slot, database, &keys, text).await?
                 }
             }
             if !manner.quiet {
@@ -292,7 +293,8 @@ impl Manager {
         &mut self,
         source: usize,
         target: usize,
-        (slot, database): (Slot, u32),
+        slot: Slot,
+        database: u32,
         keys: &[Vec<u8>],
         error: String,
     ) -> Result<(), MoveFailed> {
@@ -308,7 +310,7 @@ impl Manager {
             if is_busy {
                 self.require_equal_values(source, target, keys).await?;
             }
-            match self.migrate(source, (target, database), keys, is_busy).await {
+            match self.migrate(source, target, database, keys, is_busy).await {
                 Ok(_) => return Ok(()),
                 Err(second) => refusal = second,
             }
@@ -334,7 +336,8 @@ impl Manager {
     async fn migrate(
         &mut self,
         source: usize,
-        (target, database): (usize, u32),
+        target: usize,
+        database: u32,
         keys: &[Vec<u8>],
         replaces: bool,
     ) -> Result<Reply, RequestError> {

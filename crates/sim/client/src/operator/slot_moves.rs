@@ -146,7 +146,7 @@ mod tests {
     fn masters(slots: &[(u16, u16)]) -> Vec<ClusterNode> {
         let node = |range: &(u16, u16)| {
             let mut node = ClusterNode::new(Endpoint::default());
-            node.holdings.slots = slots_between(*range);
+            node.holdings.slots = slots_between(range.0, range.1);
             node
         };
         slots.iter().map(node).collect()

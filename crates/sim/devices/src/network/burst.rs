@@ -19,7 +19,7 @@ pub struct Burst(Vec<ConnId>);
 impl<P: Clone> Network<P> {
     /// Whether a request would meet nothing but the usual latency, in both directions, and a closed port.
     #[inline]
-    pub fn leads_to_closed_port(&self, from: HostIx, (to, port): (HostIx, u16)) -> bool {
+    pub fn leads_to_closed_port(&self, from: HostIx, to: HostIx, port: u16) -> bool {
         self.is_up(to)
             && !self.is_listening(to, port)
             && self.rules.only_latency(from, to).is_some()
@@ -49,8 +49,7 @@ impl<P: Clone> Network<P> {
     ) {
         burst.0.retain(|&conn| {
             let Some(it) = self.connections.get(conn) else { return false };
-            let is_refused =
-                self.leads_to_closed_port(it.host(End::Opener), (it.host(End::Acceptor), it.port));
+            let is_refused = self.leads_to_closed_port(it.host(End::Opener), it.host(End::Acceptor), it.port);
             match is_refused {
                 true => self.record(schedule.now(), conn, End::Acceptor, || TcpAction::Reset),
                 false => _ = self.syn_arrives(conn, 0, schedule),

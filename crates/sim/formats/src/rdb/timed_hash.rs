@@ -74,7 +74,7 @@ pub(super) fn read(reader: &mut RdbReader<'_>, kind: u8) -> Result<HashValue, Rd
         let (triples, []) = elements.as_chunks::<3>() else { return Err(reader.fault(RdbFault::Inside)) };
         for [field, value, time] in triples {
             let time = parse_canonical_integer(time).ok_or_else(|| reader.fault(RdbFault::Inside))?;
-            add_loaded_field(&mut hash, (field, value.clone()), (time != 0).then_some(time), reader)?;
+            add_loaded_field(&mut hash, field, value.clone(), (time != 0).then_some(time), reader)?;
         }
         hash.set_packed(true);
         return Ok(hash);
@@ -87,7 +87,7 @@ pub(super) fn read(reader: &mut RdbReader<'_>, kind: u8) -> Result<HashValue, Rd
             TIMED_HASH => distance.map(|distance| earliest.wrapping_add_unsigned(distance)),
             _ => Some(i64::from_le_bytes(reader.array()?)).filter(|at_ms| *at_ms != -1),
         };
-        add_loaded_field(&mut hash, (&field, value), at_ms, reader)?;
+        add_loaded_field(&mut hash, &field, value, at_ms, reader)?;
     }
     Ok(hash)
 }
@@ -95,7 +95,8 @@ pub(super) fn read(reader: &mut RdbReader<'_>, kind: u8) -> Result<HashValue, Rd
 /// Adds a loaded field; a duplicate field or a negative expiry time is an error.
 fn add_loaded_field(
     hash: &mut HashValue,
-    (field, value): (&[u8], Bytes),
+    field: &[u8],
+    value: Bytes,
     at_ms: Option<i64>,
     reader: &RdbReader<'_>,
 ) -> Result<(), RdbError> {

@@ -34,7 +34,7 @@ impl Cluster {
     ) -> bool {
         match message.heartbeat() {
             Some(heartbeat) if self.is_routine_heartbeat(link, message, cx.registry) => {
-                self.process_routine_heartbeat(link, (message, heartbeat), data, cx);
+                self.process_routine_heartbeat(link, message, heartbeat, data, cx);
                 true
             }
             _ => false,
@@ -86,7 +86,8 @@ impl Cluster {
     fn process_routine_heartbeat(
         &mut self,
         link: LinkId,
-        (message, heartbeat): (&Message, &Heartbeat),
+        message: &Message,
+        heartbeat: &Heartbeat,
         data: &impl DataView,
         cx: &mut Context<'_>,
     ) {

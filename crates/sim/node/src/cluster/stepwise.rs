@@ -101,7 +101,8 @@ impl Stepwise {
         table: &FormedTable,
         me: NodeIx,
         current_epoch: Epoch,
-        (settings, behaviour): (Arc<Settings>, Behaviour),
+        settings: Arc<Settings>,
+        behaviour: Behaviour,
         registry: &mut Registry,
     ) -> Stepwise {
         let chance = &mut Fixed;

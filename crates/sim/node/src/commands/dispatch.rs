@@ -75,7 +75,7 @@ pub(super) fn call_handler(node: &mut Node, sent: SentCommand<'_>, cx: &mut Cont
             Some(node.data.execute(run, declaration.flags.any(Flags::READONLY), command, cx.clock))
         }
         CommandHandler::Waiting(run, limit) => {
-            node.server.run_blocking_command(sent, (run, limit), &mut node.data, cx)
+            node.server.run_blocking_command(sent, run, limit, &mut node.data, cx)
         }
         CommandHandler::Server(run) => Some(run(node, command, cx).unwrap_or_else(|error| error)),
         CommandHandler::Session(run) => run(node, connection, command, cx),

@@ -93,7 +93,8 @@ impl HotKeys {
     /// Redis divides each of the `pieces` of the command's bytes separately, and drops the remainders.
     fn count(
         &mut self,
-        (declaration, command): (&Declaration, &Command),
+        declaration: &Declaration,
+        command: &Command,
         micros: u64,
         pieces: &[u64],
         cx: &mut Context<'_>,
@@ -166,7 +167,7 @@ impl Server {
             // Redis counts the calls of a script by themselves only inside a transaction, and without a request.
             if is_in_exec {
                 session.running.has_called = false;
-                session.count((declaration, command), 0, &[reply_bytes], cx);
+                session.count(declaration, command, 0, &[reply_bytes], cx);
             }
             session.running.has_called = true;
         } else if reply.is_some() {
@@ -178,7 +179,7 @@ impl Server {
                 false => [vec![command.resp_len() + reply_bytes], data.queued_replication_pieces()].concat(),
             };
             let micros = std::mem::take(&mut session.running.micros);
-            session.count((declaration, command), micros, &pieces, cx);
+            session.count(declaration, command, micros, &pieces, cx);
         } else if is_suspended {
             session.running.suspended = Some((declaration, command.clone()));
         }
@@ -212,7 +213,7 @@ impl Server {
         let is_in_transaction = &mut session.running.is_in_replicated_transaction;
         *is_in_transaction = declaration.name == "multi" || *is_in_transaction && declaration.name != "exec";
         let bytes = if *is_in_transaction { EXEC_BYTES } else { command.resp_len() };
-        session.count((declaration, command), 0, &[bytes], cx);
+        session.count(declaration, command, 0, &[bytes], cx);
     }
 
     fn gets_replies(&self, connection: ConnectionId) -> bool {

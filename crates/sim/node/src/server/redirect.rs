@@ -60,7 +60,7 @@ impl Server {
             return Some(Reply::error("CLUSTERDOWN Hash slot not served"));
         };
         self.refuse_if_cluster_down(command, parts.cluster)
-            .or_else(|| self.redirect_for_slot(keys, command, (slot, owner), parts, cx))
+            .or_else(|| self.redirect_for_slot(keys, command, slot, owner, parts, cx))
     }
 
     /// Returns MOVED or CLUSTERDOWN for a blocked client if this node no longer serves its key (RD-18).
@@ -109,7 +109,8 @@ impl Server {
         &self,
         keys: impl Iterator<Item = (DatabaseId, &'a [u8])> + Clone,
         command: CommandTraits,
-        (slot, owner): (Slot, NodeIx),
+        slot: Slot,
+        owner: NodeIx,
         parts: &LowerParts<'_>,
         cx: &Context<'_>,
     ) -> Option<Reply> {

@@ -37,8 +37,10 @@ impl SlowLog {
     pub(crate) fn add(
         &mut self,
         command: &Command,
-        (client, client_name): (String, String),
-        (at_s, amount): (i64, u64),
+        client: String,
+        client_name: String,
+        at_s: i64,
+        amount: u64,
         most: i64,
     ) {
         let id = self.next_id;

@@ -29,7 +29,8 @@ type Check = fn(&Directive, &str) -> Result<String, Reason>;
 
 fn store(
     settings: &mut Settings,
-    (directive, usual_default): (&Directive, &str),
+    directive: &Directive,
+    usual_default: &str,
     text: &str,
     check: Option<Check>,
 ) -> Result<(), Reason> {
@@ -62,7 +63,7 @@ macro_rules! stored {
             releases: releases!($($redis $valkey)?),
             is_hidden: is_hidden!($($hidden)?),
             check: None,
-            parse: |settings, directive, text| store(settings, (directive, $default), text, optional!($($check)?)),
+            parse: |settings, directive, text| store(settings, directive, $default, text, optional!($($check)?)),
             print: |settings| settings.stored.0.get($name).map_or($default, String::as_str).to_owned(),
         }),*];
     };

@@ -215,7 +215,8 @@ impl ClientEffects for EffectApplier<'_> {
             ClientEffect::Connect { conn: number, address } => {
                 // If no host has this address, the client's own timeout ends the attempt.
                 let Some(destination) = io.addresses.route_connection(sockets.ip, address) else { return };
-                let conn = io.connect(sockets.host, destination, SocketUse::ClientSide(number), schedule);
+                let (to, port) = destination;
+                let conn = io.connect(sockets.host, to, port, SocketUse::ClientSide(number), schedule);
                 sockets.connections.insert(number, conn);
                 sockets.peers.insert(address, destination.0);
             }

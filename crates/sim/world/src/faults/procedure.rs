@@ -110,7 +110,7 @@ impl Procedure {
         let (node, is_done) = match *step {
             Step::Send(node, ref command) => (node, self.ask(node, command, serial, cx)?.is_some()),
             Step::Offer(node, ref command) => (node, self.ask(node, command, serial, cx) != Ok(None)),
-            Step::MoveKeys(slot, from, to) => (from, self.move_keys(slot, (from, to), serial, cx)?),
+            Step::MoveKeys(slot, from, to) => (from, self.move_keys(slot, from, to, serial, cx)?),
             Step::AwaitOwner(slot, node) => (node, cx.members().master_of_slot(slot) == Some(host_of(node))),
             Step::AwaitNews(slot, node) => {
                 let owner = cx.io.node_ids.latest_node_id_on(node);
@@ -142,7 +142,8 @@ impl Procedure {
     fn move_keys(
         &mut self,
         slot: Slot,
-        (from, to): (Place, Place),
+        from: Place,
+        to: Place,
         serial: &mut u32,
         cx: &mut ClusterContext<'_>,
     ) -> Result<bool, String> {

@@ -206,7 +206,8 @@ impl Io {
     pub(crate) fn connect(
         &mut self,
         from: HostIx,
-        (to, port): (HostIx, u16),
+        to: HostIx,
+        port: u16,
         purpose: SocketUse,
         schedule: &mut Schedule,
     ) -> ConnId {

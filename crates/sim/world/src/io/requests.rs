@@ -182,7 +182,8 @@ impl Requests {
         &mut self,
         conn: ConnId,
         host: HostIx,
-        (number, node): (u32, Option<Place>),
+        number: u32,
+        node: Option<Place>,
         active_ns: u64,
     ) {
         if let Some(sender) = self.senders.iter().position(|it| it.host() == host) {
@@ -212,9 +213,9 @@ impl Requests {
             connection.conversation.waiting().iter().for_each(|asked| sender.doubt_changes(asked));
         }
         if !connection.is_established {
-            sender.note_event(RequestSubject::Connect, place, (connection.active_ns, now_ns), end);
+            sender.note_event(RequestSubject::Connect, place, connection.active_ns, now_ns, end);
         } else if end != RequestEnd::Abandoned && connection.open_requests().next().is_none() {
-            sender.note_event(RequestSubject::Disconnect, place, (now_ns, now_ns), end);
+            sender.note_event(RequestSubject::Disconnect, place, now_ns, now_ns, end);
         }
         (connection.is_closed, connection.unsent, connection.unread) =
             (true, VecDeque::new(), VecDeque::new());
@@ -249,8 +250,9 @@ impl Requests {
         end: RequestEnd,
     ) {
         if let Some(sender) = self.sender_mut(host) {
-            sender.note_wait(Some(times.0), times.1);
-            sender.note_event(RequestSubject::Connect, (number, None), times, end);
+            let (since_ns, now_ns) = times;
+            sender.note_wait(Some(since_ns), now_ns);
+            sender.note_event(RequestSubject::Connect, (number, None), since_ns, now_ns, end);
         }
     }
 

@@ -114,8 +114,8 @@ fn add_links_to_process(
     let Some(process) = host.model_process_mut() else { return };
     let mut add = |other: usize, conn: Option<ConnId>, end: End| {
         let Some(conn) = conn else { return };
-        let ips = (endpoints[other].ip, endpoints[me].ip);
-        let purpose = process.add_established_link((conn, end), endpoints[other].id, ips, now_ms);
+        let peer = &endpoints[other];
+        let purpose = process.add_established_link(conn, end, peer.id, peer.ip, endpoints[me].ip, now_ms);
         cx.io.network.set_label(conn, end, purpose.to_label());
     };
     for from in 0..endpoints.len() {

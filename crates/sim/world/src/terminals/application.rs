@@ -310,7 +310,7 @@ impl Application {
                 };
                 let why = if stream.is_established { "no reply" } else { "no connection" };
                 let count = stream.conversation.waiting().len().max(1) as u64;
-                tally.count_failures(count, ClientFailureKind::Hanging, stream.node, why, (since_ns, now_ns));
+                tally.count_failures(count, ClientFailureKind::Hanging, stream.node, why, since_ns, now_ns);
                 tally.note_trouble(now_ns);
             }
         }

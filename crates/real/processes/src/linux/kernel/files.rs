@@ -122,7 +122,7 @@ impl Kernel {
         let inode = old.inode;
         let path = old.path.clone();
         if flags & libc::O_TRUNC != 0 {
-            if self.ask_status(FileRequest::FileStatus { file: id })?.0 == libc::S_IFDIR {
+            if self.ask_status(FileRequest::FileStatus { file: id })?.file_type == libc::S_IFDIR {
                 return fail(libc::EISDIR);
             }
             self.ask_disk(FileRequest::Truncate { file: id, length: 0 })?;
@@ -243,7 +243,7 @@ impl Kernel {
             (libc::SEEK_CUR, Some(offset)) => offset,
             (libc::SEEK_CUR | libc::SEEK_END, _) => {
                 let file = self.disk_file(handle)?.id;
-                self.ask_status(FileRequest::FileStatus { file })?.1
+                self.ask_status(FileRequest::FileStatus { file })?.length
             }
             _ => return fail(libc::EINVAL),
         };
@@ -272,7 +272,7 @@ impl Kernel {
         }
         // The offset stays at the old end.
         if self.disk_file(handle)?.offset.is_none() {
-            let end = self.ask_status(FileRequest::FileStatus { file })?.1;
+            let end = self.ask_status(FileRequest::FileStatus { file })?.length;
             self.disk_file(handle)?.offset = Some(end);
         }
         self.ask_disk(FileRequest::Truncate { file, length })?;
@@ -324,12 +324,11 @@ impl Kernel {
         Ok(0)
     }
 
-    /// The file type and the length.
-    pub(super) fn ask_status(&mut self, request: FileRequest) -> Outcome<(u32, u64)> {
+    pub(super) fn ask_status(&mut self, request: FileRequest) -> Outcome<Status> {
         let FileAnswer::Status { is_directory, length } = self.ask_disk(request)? else {
             return fail(libc::EIO);
         };
-        Ok((if is_directory { libc::S_IFDIR } else { libc::S_IFREG }, length))
+        Ok(Status { file_type: if is_directory { libc::S_IFDIR } else { libc::S_IFREG }, length })
     }
 
     pub(super) fn fstat(&mut self, descriptor: i32, address: u64) -> Outcome {
@@ -337,7 +336,7 @@ impl Kernel {
             &Object::File(DiskFile { id: file, inode, .. }) => {
                 (self.ask_status(FileRequest::FileStatus { file })?, self.inodes.attributes(inode))
             }
-            object => ((file_type(object), 0), NOT_ON_DISK),
+            object => (Status::empty(file_type(object)), NOT_ON_DISK),
         };
         store_status(status, attributes, address, &mut self.stores)
     }
@@ -347,14 +346,14 @@ impl Kernel {
         let needs_directory = path.ends_with(b"/");
         let path = self.path(directory, path)?;
         let (status, attributes) = if self.is_pseudo_file(&path) {
-            ((file_type(&self.open_pseudo_file(&path)?), 0), NOT_ON_DISK)
+            (Status::empty(file_type(&self.open_pseudo_file(&path)?)), NOT_ON_DISK)
         } else {
             let status = self.ask_status(FileRequest::PathStatus { path: path.clone() })?;
-            let status = if self.is_socket_file(&path) { (libc::S_IFSOCK, 0) } else { status };
+            let status = if self.is_socket_file(&path) { Status::empty(libc::S_IFSOCK) } else { status };
             let inode = self.inode_at(&path, None);
             (status, self.inodes.attributes(inode))
         };
-        if needs_directory && status.0 != libc::S_IFDIR {
+        if needs_directory && status.file_type != libc::S_IFDIR {
             return fail(libc::ENOTDIR);
         }
         store_status(status, attributes, address, &mut self.stores)
@@ -362,7 +361,7 @@ impl Kernel {
 
     pub(super) fn change_directory(&mut self, path: &[u8]) -> Outcome {
         let path = self.path(libc::AT_FDCWD, path)?;
-        if self.ask_status(FileRequest::PathStatus { path: path.clone() })?.0 != libc::S_IFDIR {
+        if self.ask_status(FileRequest::PathStatus { path: path.clone() })?.file_type != libc::S_IFDIR {
             return fail(libc::ENOTDIR);
         }
         self.process_mut().directory = path;
@@ -453,14 +452,29 @@ impl From<FileError> for Stop {
     }
 }
 
+/// The type and the length of a file, as `stat` reports them.
+#[derive(Clone, Copy)]
+pub(super) struct Status {
+    /// One of the `S_IF…` constants.
+    pub(super) file_type: u32,
+    pub(super) length: u64,
+}
+
+impl Status {
+    fn empty(file_type: u32) -> Status {
+        Status { file_type, length: 0 }
+    }
+}
+
 /// Writes a `stat`.
 pub(super) fn store_status(
-    (file_type, length): (u32, u64),
+    status: Status,
     attributes: Attributes,
     address: u64,
     stores: &mut Stores,
 ) -> Outcome {
     const BLOCK_SIZE: u64 = 4096;
+    let Status { file_type, length } = status;
     let Attributes { device, number, links, permissions, modified_ns, accessed_ns } = attributes;
     let owner = USER_ID as u64;
     let mode =

@@ -79,7 +79,8 @@ fn field_range_from_count(command: &Command, keyword: usize, width: usize) -> Op
 /// Parses the Valkey syntax: options from index `first` up to FIELDS, then the fields as the last arguments.
 fn parse_options_then_fields<T>(
     command: &Command,
-    (first, width): (usize, usize),
+    first: usize,
+    width: usize,
     options: impl FnOnce(Range<usize>) -> Result<T, Reply>,
 ) -> Result<(T, FieldWords), Reply> {
     let miscounted = || Reply::err(MISCOUNTED_IN_VALKEY);
@@ -105,7 +106,7 @@ pub(super) fn parse_conditions_and_fields(
     version: Model,
 ) -> Result<(Conditions, FieldWords), Reply> {
     if version.has(Change::OwnFieldTtlSyntax) {
-        return parse_options_then_fields(command, (3, 1), |options| Conditions::parse(command, options));
+        return parse_options_then_fields(command, 3, 1, |options| Conditions::parse(command, options));
     }
     if !version.has(Change::FieldOptionsGoAnywhere) {
         let keyword = 3 + usize::from(argument_is_one_of(command, 3, &CONDITIONS));
@@ -194,7 +195,7 @@ impl FieldAccess {
             return self.parse_redis_syntax(command, now_ms, version);
         }
         let options = |words| self.parse_valkey_options(command, words, version).ok_or_else(syntax_error);
-        parse_options_then_fields(command, (2, self.grammar().2), options)
+        parse_options_then_fields(command, 2, self.grammar().2, options)
     }
 
     fn parse_redis_syntax(

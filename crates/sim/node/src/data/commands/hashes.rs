@@ -71,12 +71,7 @@ fn propagate_as_field_write(
     at_ms: Option<i64>,
 ) {
     let Some(at_ms) = at_ms else { return cx.propagate_as(&[b"HSET", key, field, value]) };
-    cx.propagate_as_many(set_field_with_ttl_commands(
-        key,
-        (field, value),
-        at_ms,
-        ("HSET", cx.behaviour.version),
-    ));
+    cx.propagate_as_many(set_field_with_ttl_commands(key, field, value, at_ms, "HSET", cx.behaviour.version));
 }
 
 pub(crate) fn hsetnx(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {

@@ -107,7 +107,7 @@ pub(crate) fn copy(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
     let Some(entry) = entry else { return Ok(Reply::Integer(0)) };
     if elsewhere {
         let copy = |cx: &mut KeyContext<'_>| cx.keyspace.get(source).cloned();
-        let is_copied = put_into_database(cx, source, (target, destination), replaces, &copy);
+        let is_copied = put_into_database(cx, source, target, destination, replaces, &copy);
         if is_copied {
             announce_in(cx, target, "copy_to", destination);
         }
@@ -137,7 +137,7 @@ pub(crate) fn move_command(cx: &mut KeyContext<'_>, command: &Command) -> ReplyR
         return Err(Reply::err("source and destination objects are the same"));
     }
     let take = |cx: &mut KeyContext<'_>| cx.keyspace.remove_with_reason(KeyChange::Lost, key);
-    let is_moved = cx.look_up(key).is_some() && put_into_database(cx, key, (target, key), false, &take);
+    let is_moved = cx.look_up(key).is_some() && put_into_database(cx, key, target, key, false, &take);
     if is_moved {
         cx.keyspace.note(KeyChange::Transferred("move_from"), key);
         announce_in(cx, target, "move_to", key);
@@ -150,7 +150,8 @@ pub(crate) fn move_command(cx: &mut KeyContext<'_>, command: &Command) -> ReplyR
 fn put_into_database(
     cx: &mut KeyContext<'_>,
     key: &[u8],
-    (target, name): (DatabaseId, &[u8]),
+    target: DatabaseId,
+    name: &[u8],
     replaces: bool,
     fetch: &dyn Fn(&mut KeyContext<'_>) -> Option<KeyEntry>,
 ) -> bool {

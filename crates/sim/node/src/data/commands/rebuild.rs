@@ -43,9 +43,11 @@ pub(in crate::data) fn commands_to_recreate_key(
 /// The commands that set a hash field with a TTL (DV-82). Redis needs two; `set` is the name of the first.
 pub(super) fn set_field_with_ttl_commands(
     key: &[u8],
-    (field, value): (&[u8], &[u8]),
+    field: &[u8],
+    value: &[u8],
     at_ms: i64,
-    (set, version): (&str, Model),
+    set: &str,
+    version: Model,
 ) -> Vec<Command> {
     let time = at_ms.to_string().into_bytes();
     if version.has(Change::OwnFieldTtlPropagation) {
@@ -63,7 +65,7 @@ fn commands_for_hash(key: &[u8], hash: &HashValue, version: Model) -> Vec<Comman
     let keeps_ttls = version.has(Change::FieldsExpire);
     let expiry = |field: &[u8]| if keeps_ttls { hash.expiry(field) } else { None };
     let timed = hash.iter().filter_map(|(field, value)| {
-        Some(set_field_with_ttl_commands(key, (field, value), expiry(field)?, ("HMSET", version)))
+        Some(set_field_with_ttl_commands(key, field, value, expiry(field)?, "HMSET", version))
     });
     let lasting = hash.iter().filter(|(field, _)| expiry(field).is_none());
     timed

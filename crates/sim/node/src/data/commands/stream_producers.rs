@@ -78,7 +78,8 @@ pub(super) fn default_producer_limits(cx: &KeyContext<'_>) -> ProducerLimits {
 pub(super) fn find_repeated_entry(
     cx: &mut KeyContext<'_>,
     key: &[u8],
-    (producer, id): (&[u8], &[u8]),
+    producer: &[u8],
+    id: &[u8],
     given: Option<EntryId>,
 ) -> Option<EntryId> {
     let now_ms = if cx.is_replayed() { given.map_or(0, |id| id.ms) } else { cx.clock.key_ms() as u64 };

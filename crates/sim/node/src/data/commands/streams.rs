@@ -183,7 +183,7 @@ pub(crate) fn xadd(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
     let given = if let NewId::Given(id) = options.id { Some(id) } else { None };
     if let Some((producer, id)) = idempotency.as_ref()
         && known.is_some()
-        && let Some(entry) = find_repeated_entry(cx, key, (producer, id), given)
+        && let Some(entry) = find_repeated_entry(cx, key, producer, id, given)
     {
         // The repetition is propagated as it was sent, so that replicas count it too.
         cx.add_dirty(1);

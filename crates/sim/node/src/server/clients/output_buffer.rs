@@ -40,7 +40,7 @@ impl OutputBuffer {
         self.unsent
     }
 
-    fn add(&mut self, bytes: u64, (now_ms, input_bytes): (i64, u64)) {
+    fn add(&mut self, bytes: u64, now_ms: i64, input_bytes: u64) {
         if now_ms != self.written_at.0 || input_bytes.abs_diff(self.written_at.1) >= READ_BYTES {
             (self.fresh, self.written_at) = (0, (now_ms, input_bytes));
         }
@@ -116,7 +116,7 @@ impl Server {
                 return;
             }
             let version = if session.protocol == 3 { RespVersion::Resp3 } else { RespVersion::Resp2 };
-            session.output.add(reply.resp_len(version), (clock.cached_ms, input_bytes));
+            session.output.add(reply.resp_len(version), clock.cached_ms, input_bytes);
             if session.output.overflows(limit, clock.cached_s()) {
                 // The client cannot be closed here: the caller may be inside a transaction, or iterating over
                 // subscribers.

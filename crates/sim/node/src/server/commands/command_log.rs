@@ -38,7 +38,7 @@ impl Server {
         let now_s = clock.cached_s();
         let record = |log: &mut SlowLog, bytes: u64, threshold: i64, most: i64| {
             if threshold >= 0 && bytes.cast_signed() >= threshold && most > 0 {
-                log.add(command, (session.remote.to_string(), session.name.clone()), (now_s, bytes), most);
+                log.add(command, session.remote.to_string(), session.name.clone(), now_s, bytes, most);
             }
         };
         record(

@@ -124,7 +124,10 @@ impl Server {
         if !self.acl.authenticates(user, password) {
             let session = self.clients.session(connection);
             let object = session.map_or("auth", |session| session.last_command);
-            self.add_acl_log_entry(connection, ("auth", "toplevel"), (object.as_bytes(), user), parts, cx);
+            let client = self.client_line_for_acl_log(connection, parts, cx);
+            let object = object.as_bytes().into();
+            let refusal = Refusal { reason: "auth", context: "toplevel", object, user: user.into(), client };
+            self.add_acl_log_entry(refusal, cx);
             let text = "WRONGPASS invalid username-password pair or user is disabled.";
             return Err(Reply::error(text));
         }
@@ -153,22 +156,22 @@ impl Server {
             () => "toplevel",
         };
         let reason = denial.reason.name();
-        self.add_acl_log_entry(connection, (reason, context), (&denial.object, &user), parts, cx);
+        let object = Bytes::from(&denial.object[..]);
+        let client = self.client_line_for_acl_log(connection, parts, cx);
+        self.add_acl_log_entry(Refusal { reason, context, object, user, client }, cx);
     }
 
-    fn add_acl_log_entry(
-        &mut self,
+    fn client_line_for_acl_log(
+        &self,
         connection: ConnectionId,
-        (reason, context): (&'static str, &'static str),
-        (object, user): (&[u8], &[u8]),
         parts: &LowerParts<'_>,
         cx: &Context<'_>,
-    ) {
-        let session = self.clients.session(connection);
-        let client = session
-            .map(|session| self.format_client_line(connection, session, parts, cx))
-            .unwrap_or_default();
-        let refusal = Refusal { reason, context, object: object.into(), user: user.into(), client };
+    ) -> String {
+        let Some(session) = self.clients.session(connection) else { return String::new() };
+        self.format_client_line(connection, session, parts, cx)
+    }
+
+    fn add_acl_log_entry(&mut self, refusal: Refusal, cx: &Context<'_>) {
         let now_ms = cx.clock.cached_ms;
         let most = self.settings.acllog_max_len;
         self.acl.log.add(refusal, now_ms, most);

@@ -84,7 +84,8 @@ impl Server {
     pub(crate) fn run_blocking_command(
         &mut self,
         sent: SentCommand<'_>,
-        (run, limit): (DataHandler, WaitLimit),
+        run: DataHandler,
+        limit: WaitLimit,
         data: &mut Data,
         cx: &mut Context<'_>,
     ) -> Option<Reply> {

@@ -66,8 +66,9 @@ impl Server {
         if is_slow && !declaration.flags.any(Flags::SKIP_SLOWLOG) && self.settings.slowlog_max_len > 0 {
             let session = self.clients.session(connection);
             let client = session.map(|session| (session.remote.to_string(), session.name.clone()));
+            let (address, name) = client.unwrap_or_default();
             let most = self.settings.slowlog_max_len;
-            self.slow_log.add(command, client.unwrap_or_default(), (now_s, micros), most);
+            self.slow_log.add(command, address, name, now_s, micros, most);
         }
     }
 

@@ -165,7 +165,10 @@ impl Server {
             let mut fields = vec![
                 ("library_name", Reply::bulk(name)),
                 ("engine", Reply::bulk("LUA")),
-                ("functions", Reply::Array(functions.map(describe_function).collect())),
+                (
+                    "functions",
+                    Reply::Array(functions.map(|(name, it)| describe_function(name, it)).collect()),
+                ),
             ];
             if with_code {
                 fields.push(("library_code", Reply::bulk(text)));
@@ -203,11 +206,11 @@ impl Server {
         let (code, name, flags) = found.ok_or_else(library::unknown_function)?;
         let code = Code::Function(code.clone(), name.to_owned());
         let keys = integer(command, 2).ok_or_else(|| Reply::err("Bad number of keys provided"))?;
-        self.prepare_script(connection, (code, flags), ScriptArguments::new(command, keys)?, data, cx)
+        self.prepare_script(connection, code, flags, ScriptArguments::new(command, keys)?, data, cx)
     }
 }
 
-fn describe_function((name, function): (&String, &Registered)) -> Reply {
+fn describe_function(name: &String, function: &Registered) -> Reply {
     let description = function.description.as_ref().map_or(Reply::Null, Reply::bulk);
     let flags = function.flags.flag_names().map(Reply::simple).collect();
     map_reply(vec![("name", Reply::bulk(name)), ("description", description), ("flags", Reply::Set(flags))])

@@ -309,7 +309,7 @@ impl ScriptFailure {
     }
 
     /// Builds the error reply, with the script's SHA-1 or the function's name, and the line number.
-    pub(super) fn reply(&self, (called, code): (&str, &str), version: Model) -> Reply {
+    pub(super) fn reply(&self, called: &str, code: &str, version: Model) -> Reply {
         let text = &self.text;
         Reply::error(match self.line {
             Some(line) if version.has(Change::FailedScriptIsUnnamed) => {

@@ -82,7 +82,7 @@ pub(super) fn call(
         let keys = create_string_array(lua, words.keys())?;
         let others = create_string_array(lua, words.argv())?;
         let outcome = interpreter.run((function, keys, others))?;
-        Ok(outcome_to_reply(outcome, (name, LIBRARY), interpreter))
+        Ok(outcome_to_reply(outcome, name, LIBRARY, interpreter))
     })
 }
 

@@ -251,7 +251,7 @@ impl Server {
         };
         let script = script.ok_or_else(|| Reply::error(wording::NO_SCRIPT.of(self.version())))?;
         let flags = script.shebang;
-        self.prepare_script(connection, (Code::Script(script), flags), words, data, cx)
+        self.prepare_script(connection, Code::Script(script), flags, words, data, cx)
     }
 
     /// Compiles a script and adds it to the script cache, unless it is cached already.

@@ -37,7 +37,7 @@ pub(super) fn start(run: &mut ScriptRun<'_>) -> Option<Reply> {
     let arguments = run.script.arguments.clone();
     let attempt = |interpreter: &Interpreter, run: &mut ScriptRun<'_>| {
         let mut waits = false;
-        let result = execute(interpreter, (&code, &arguments), random, memory, &mut |request| {
+        let result = execute(interpreter, &code, &arguments, random, memory, &mut |request| {
             let answer = (run.ask)(run.script, &request);
             waits = matches!(answer, Answer::Wait);
             answer
@@ -100,7 +100,7 @@ fn start_on_new_stack(run: &mut ScriptRun<'_>) -> Result<StackedScript, Reply> {
     let code = run.script.code.clone();
     let arguments = run.script.arguments.clone();
     let script = StackedScript::new(move |ask| match Interpreter::new(code.kind(), version) {
-        Ok(interpreter) => execute(&interpreter, (&code, &arguments), random, memory, ask),
+        Ok(interpreter) => execute(&interpreter, &code, &arguments, random, memory, ask),
         Err(error) => (lua_error_to_reply(&error), random),
     });
     script.map_err(|error| {
@@ -136,7 +136,8 @@ impl Code {
 /// Runs code from its start. The `redis` and `math` tables reach the node through `ask`.
 fn execute(
     interpreter: &Interpreter,
-    (code, arguments): (&Code, &ScriptArguments),
+    code: &Code,
+    arguments: &ScriptArguments,
     random: Random,
     memory: ScriptMemory,
     ask: &mut dyn FnMut(Request) -> Answer,
@@ -159,7 +160,7 @@ fn execute(
                 globals.raw_set("KEYS", create_string_array(lua, arguments.keys())?)?;
                 globals.raw_set("ARGV", create_string_array(lua, arguments.argv())?)?;
                 let outcome = interpreter.run(script.compiled.load(lua)?)?;
-                Ok(outcome_to_reply(outcome, (&script.digest, SCRIPT), interpreter))
+                Ok(outcome_to_reply(outcome, &script.digest, SCRIPT, interpreter))
             }
         }
     });
@@ -169,12 +170,13 @@ fn execute(
 /// Converts a script's return value or error to the client's reply.
 pub(super) fn outcome_to_reply(
     outcome: Result<Value, ScriptFailure>,
-    (called, code): (&str, &str),
+    called: &str,
+    code: &str,
     interpreter: &Interpreter,
 ) -> Reply {
     match outcome {
         Ok(value) => to_reply(&value, interpreter.version, memory_of(&interpreter.lua)),
-        Err(failure) => failure.reply((called, code), interpreter.version),
+        Err(failure) => failure.reply(called, code, interpreter.version),
     }
 }
 

@@ -96,7 +96,8 @@ impl Server {
     pub(super) fn prepare_script(
         &mut self,
         connection: ConnectionId,
-        (code, flags): (Code, Shebang),
+        code: Code,
+        flags: Shebang,
         arguments: ScriptArguments,
         data: &Data,
         cx: &Context<'_>,

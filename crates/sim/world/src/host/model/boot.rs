@@ -142,9 +142,11 @@ impl ModelProcess {
     /// Adds an established cluster bus link to `peer`, and returns the purpose with which to label the connection.
     pub(crate) fn add_established_link(
         &mut self,
-        (conn, end): (ConnId, End),
+        conn: ConnId,
+        end: End,
         peer: NodeIx,
-        (remote, local): (IpAddr, IpAddr),
+        remote: IpAddr,
+        local: IpAddr,
         now_ms: i64,
     ) -> SocketUse {
         let link = self.node.add_established_link_at_boot(peer, remote, local, end == End::Acceptor, now_ms);

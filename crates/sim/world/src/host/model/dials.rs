@@ -51,8 +51,8 @@ impl ModelProcess {
         let mut others = Vec::new();
         for &(link, to) in dials.iter() {
             match cx.io.addresses.route_connection(ip, to) {
-                Some(target) if cx.io.network.leads_to_closed_port(host, target) => {
-                    burst.push((link, target))
+                Some((target, port)) if cx.io.network.leads_to_closed_port(host, target, port) => {
+                    burst.push((link, (target, port)))
                 }
                 _ => others.push((link, to)),
             }

@@ -288,7 +288,8 @@ impl Sender {
         &mut self,
         subject: RequestSubject,
         place: (u32, Option<Place>),
-        (since_ns, now_ns): (u64, u64),
+        since_ns: u64,
+        now_ns: u64,
         end: RequestEnd,
     ) {
         let logged = self.begin(subject, place, since_ns);

@@ -29,13 +29,14 @@ impl Application {
         let ip = cx.io.registry.ip_of_name(name).or_else(|| resolve_localhost(name));
         let own_ip = cx.io.addresses.ip(self.host);
         let route = ip.and_then(|ip| cx.io.addresses.route_connection(own_ip, SocketAddr::new(ip, port)));
-        let conn = route.map(|to| cx.io.connect(self.host, to, SocketUse::Application(id), cx.schedule));
+        let conn = route
+            .map(|(to, port)| cx.io.connect(self.host, to, port, SocketUse::Application(id), cx.schedule));
         let node = route.and_then(|(host, _)| cx.io.directory.place_of(host));
         if let Some(conn) = conn
             && node.is_some()
         {
             if !node.is_some_and(|node| cx.io.directory.only_serves(node)) {
-                cx.io.requests.open(conn, self.host, (id.0, node), now_ns);
+                cx.io.requests.open(conn, self.host, id.0, node, now_ns);
             }
             cx.io.inflows.open((conn, End::Opener));
         }

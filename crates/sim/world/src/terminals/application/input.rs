@@ -175,6 +175,6 @@ impl Application {
             0 => return,
             count => (count as u64, ClientFailureKind::Unknown),
         };
-        self.tally.count_failures(count, kind, stream.node, why, (now_ns, now_ns));
+        self.tally.count_failures(count, kind, stream.node, why, now_ns, now_ns);
     }
 }

@@ -18,8 +18,8 @@ impl Application {
         cx: &mut ClusterContext<'_>,
     ) -> StreamId {
         let id = cx.io.directory.next_stream_id();
-        let conn = cx.io.connect(self.host, (peer, port), SocketUse::Application(id), cx.schedule);
-        self.add_peer(id, (conn, End::Opener), peer, cx);
+        let conn = cx.io.connect(self.host, peer, port, SocketUse::Application(id), cx.schedule);
+        self.add_peer(id, conn, End::Opener, peer, cx);
         self.note_path_to_peer(id, cx);
         id
     }
@@ -28,7 +28,7 @@ impl Application {
     pub(crate) fn accept(&mut self, conn: ConnId, port: u16, peer: HostIx, cx: &mut ClusterContext<'_>) {
         let id = cx.io.directory.next_stream_id();
         cx.io.network.set_label(conn, End::Acceptor, SocketUse::Application(id).to_label());
-        self.add_peer(id, (conn, End::Acceptor), peer, cx);
+        self.add_peer(id, conn, End::Acceptor, peer, cx);
         self.set_options(id, TcpOptions::default(), cx);
         let local = SocketAddr::new(cx.io.addresses.ip(self.host), port);
         let remote = SocketAddr::new(cx.io.addresses.ip(peer), ephemeral_port(conn));
@@ -41,13 +41,7 @@ impl Application {
         stream.peer.or(stream.node.map(crate::io::host_of))
     }
 
-    fn add_peer(
-        &mut self,
-        id: StreamId,
-        (conn, end): (ConnId, End),
-        peer: HostIx,
-        cx: &mut ClusterContext<'_>,
-    ) {
+    fn add_peer(&mut self, id: StreamId, conn: ConnId, end: End, peer: HostIx, cx: &mut ClusterContext<'_>) {
         let mut stream = Stream::new(Some(conn), None, cx.schedule.now().0);
         (stream.end, stream.peer, stream.is_established) = (end, Some(peer), end == End::Acceptor);
         cx.io.inflows.open((conn, end));

@@ -98,13 +98,7 @@ impl Tally {
             std::mem::take(&mut self.redirections).into_values()
         {
             self.only_redirected += count;
-            self.count_failures(
-                count,
-                ClientFailureKind::Failed,
-                node,
-                "only redirected",
-                (first_ns, last_ns),
-            );
+            self.count_failures(count, ClientFailureKind::Failed, node, "only redirected", first_ns, last_ns);
         }
     }
 
@@ -127,7 +121,7 @@ impl Tally {
             "NOSCRIPT" | "BUSYGROUP" | "NOPROTO" => self.served += 1,
             "ERR" if command.is(0, "CLIENT") => self.served += 1,
             _ => {
-                self.count_failures(1, ClientFailureKind::Failed, node, text, (now_ns, now_ns));
+                self.count_failures(1, ClientFailureKind::Failed, node, text, now_ns, now_ns);
             }
         }
     }
@@ -138,7 +132,8 @@ impl Tally {
         kind: ClientFailureKind,
         node: Option<Place>,
         why: &str,
-        (first_ns, last_ns): (u64, u64),
+        first_ns: u64,
+        last_ns: u64,
     ) {
         let requests = match kind {
             ClientFailureKind::Failed => Requests { failed: count, ..Requests::default() },

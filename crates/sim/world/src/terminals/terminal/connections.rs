@@ -81,11 +81,12 @@ impl Terminal {
         };
         let program = self.running.as_ref().map(|it| it.journal_index);
         cx.io.journal.dialed_nodes.extend(program.zip(cx.io.directory.place_of(destination.0)));
-        let conn = cx.io.connect(self.host, destination, SocketUse::ClientSide(number), cx.schedule);
+        let (to, port) = destination;
+        let conn = cx.io.connect(self.host, to, port, SocketUse::ClientSide(number), cx.schedule);
         self.connections.insert(number, conn);
         if self.external.is_some() {
             let node = cx.io.directory.place_of(destination.0);
-            cx.io.requests.open(conn, self.host, (number, node), cx.schedule.now().0);
+            cx.io.requests.open(conn, self.host, number, node, cx.schedule.now().0);
         }
         if cx.io.addresses.ip(destination.0) != ip {
             self.dialed_ips.insert(number, ip);

@@ -98,7 +98,7 @@ impl Kernel {
         let source = self.disk_file(from)?;
         let (file, Some(start)) = (source.id, transfer.position.or(source.offset)) else { return Ok(0) };
         // A file that is sent to its own end must not grow for ever.
-        let rest = self.ask_status(FileRequest::FileStatus { file })?.1.saturating_sub(start);
+        let rest = self.ask_status(FileRequest::FileStatus { file })?.length.saturating_sub(start);
         let mut sent = 0;
         let length = transfer.length.min(rest);
         while sent < length {

@@ -2,7 +2,7 @@
 
 use crate::linux::kernel::Kernel;
 use crate::linux::kernel::call::{Call, Outcome, SECOND_NS, Stop, fail, word};
-use crate::linux::kernel::files::store_status;
+use crate::linux::kernel::files::{Status, store_status};
 use crate::linux::overlay::File;
 use crate::linux::processor::abi::*;
 
@@ -58,12 +58,8 @@ impl Kernel {
     fn stat_link(&mut self, directory: i32, path: &[u8], address: u64) -> Option<Outcome> {
         let (path, target) = self.find_link(directory, path)?;
         let inode = self.inode_at(&path, Some(0o777));
-        Some(store_status(
-            (S_IFLNK, target.len() as u64),
-            self.inodes.attributes(inode),
-            address,
-            &mut self.stores,
-        ))
+        let status = Status { file_type: S_IFLNK, length: target.len() as u64 };
+        Some(store_status(status, self.inodes.attributes(inode), address, &mut self.stores))
     }
 
     fn create_symbolic_link(&mut self, directory: i32, [target, path]: [&[u8]; 2]) -> Outcome {

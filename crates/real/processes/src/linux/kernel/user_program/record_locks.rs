@@ -186,7 +186,7 @@ impl Kernel {
         let base = match (request.whence, offset) {
             (SEEK_SET, _) => 0,
             (SEEK_CUR, Some(offset)) => offset,
-            (SEEK_CUR | SEEK_END, _) => self.ask_status(FileRequest::FileStatus { file })?.1,
+            (SEEK_CUR | SEEK_END, _) => self.ask_status(FileRequest::FileStatus { file })?.length,
             _ => return fail(EINVAL),
         };
         let start = request.start.checked_add_unsigned(base).ok_or(Stop::Errno(EOVERFLOW))?;

@@ -58,7 +58,7 @@ pub(in crate::server::scripts) fn guard_long_functions(lua: &Lua) -> Result<()> 
         let library: Table = lua.globals().raw_get(library_name)?;
         let original = LuaFunction::new(lua, library.raw_get(name)?)?;
         let guarded = move |lua: &Lua, mut arguments: MultiValue| {
-            admit(lua, (library_name, name), Some(estimate(lua, &arguments)).filter(|it| *it <= MOST_STEPS))?;
+            admit(lua, library_name, name, Some(estimate(lua, &arguments)).filter(|it| *it <= MOST_STEPS))?;
             let has_comparison = arguments.get(1).is_some_and(|it| !it.is_nil());
             if name == "sort" && !has_comparison && list_length(&arguments) > LONGEST_PLAIN_SORT {
                 arguments.truncate(1);
@@ -76,11 +76,11 @@ pub(in crate::server::scripts) fn guard_long_functions(lua: &Lua) -> Result<()> 
 /// Counts the elements that `table.insert` moves. A place far below 1 moves billions of nils.
 pub(in crate::server::scripts) fn count_insertion(lua: &Lua, arguments: MultiValue) -> Result<()> {
     let steps = int_at(lua, &arguments, 1).map_or(0, |place| steps_of_shift(list_length(&arguments), place));
-    admit(lua, ("table", "insert"), Some(steps).filter(|steps| *steps <= MOST_STEPS))
+    admit(lua, "table", "insert", Some(steps).filter(|steps| *steps <= MOST_STEPS))
 }
 
 /// Counts the steps of a call that is about to run. `None` stands for too many, and ends the script.
-pub(super) fn admit(lua: &Lua, (library, name): (&str, &str), steps: Option<u64>) -> Result<()> {
+pub(super) fn admit(lua: &Lua, library: &str, name: &str, steps: Option<u64>) -> Result<()> {
     count_steps(lua, STEPS_PER_CALL + steps.unwrap_or(MOST_STEPS))?;
     steps.map(drop).ok_or_else(|| {
         let why = "a real server would answer nobody meanwhile";

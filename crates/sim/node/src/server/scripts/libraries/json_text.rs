@@ -114,7 +114,7 @@ fn add_settings(lua: &Lua, json: &Table, settings: &SharedJsonSettings) -> Resul
     ];
     for (name, most, field) in numbers {
         let settings = settings.clone();
-        add(lua, json, name, move |given| set_number(given, 1, (1, most), field(&mut settings.lock())))?;
+        add(lua, json, name, move |given| set_number(given, 1, 1, most, field(&mut settings.lock())))?;
     }
     let shared = settings.clone();
     add(lua, json, "encode_keep_buffer", move |given| {
@@ -152,8 +152,8 @@ fn add_settings(lua: &Lua, json: &Table, settings: &SharedJsonSettings) -> Resul
         let most = i32::MAX as usize;
         Ok((
             set_boolean(given, 1, &mut settings.converts_sparse)?,
-            set_number(given, 2, (0, most), &mut settings.sparse_ratio)?,
-            set_number(given, 3, (0, most), &mut settings.sparse_from)?,
+            set_number(given, 2, 0, most, &mut settings.sparse_ratio)?,
+            set_number(given, 3, 0, most, &mut settings.sparse_from)?,
         ))
     })
 }
@@ -161,7 +161,8 @@ fn add_settings(lua: &Lua, json: &Table, settings: &SharedJsonSettings) -> Resul
 fn set_number(
     given: &LuaArguments<'_>,
     number: usize,
-    (least, most): (usize, usize),
+    least: usize,
+    most: usize,
     field: &mut usize,
 ) -> Result<usize> {
     if given.has(number) {

@@ -52,9 +52,8 @@ pub(in crate::server::scripts) fn guard_pattern_functions(lua: &Lua) -> Result<(
             if name == "gmatch" {
                 return start_iteration(lua, &original, text, pattern, quantifiers);
             }
-            let steps =
-                steps_of_call(lua, (name, is_plain), &text.as_bytes(), &pattern.as_bytes(), &arguments);
-            admit(lua, ("string", name), steps)?;
+            let steps = steps_of_call(lua, name, is_plain, &text.as_bytes(), &pattern.as_bytes(), &arguments);
+            admit(lua, "string", name, steps)?;
             with_stack_for(quantifiers, || original.call(lua, arguments))
         };
         string.raw_set(name, lua.create_function(guarded)?)?;
@@ -69,7 +68,8 @@ fn allowed_steps(text: &[u8]) -> u64 {
 /// The steps of `find`, `match` or `gsub`; `None` if they are too many.
 fn steps_of_call(
     lua: &Lua,
-    (name, is_plain): (&str, bool),
+    name: &str,
+    is_plain: bool,
     text: &[u8],
     pattern: &[u8],
     arguments: &MultiValue,
@@ -108,7 +108,7 @@ fn start_iteration(
         search.find_all(i64::MAX, 0, false);
         search.steps()
     };
-    admit(lua, ("string", "gmatch"), steps.or(Some(SHORT_ITERATION)))?;
+    admit(lua, "string", "gmatch", steps.or(Some(SHORT_ITERATION)))?;
     let text = Value::String(text);
     let pattern = Value::String(pattern);
     let mut results = original.call(lua, MultiValue::from_iter([text.clone(), pattern.clone()]))?;
@@ -128,7 +128,7 @@ fn start_iteration(
         let pattern = pattern.as_bytes();
         let mut search = Search::new(&text, &pattern, allowed_steps(&text));
         let found = search.find(position.load(Ordering::Relaxed), false);
-        admit(lua, ("string", "gmatch"), search.steps())?;
+        admit(lua, "string", "gmatch", search.steps())?;
         if let Some(found) = found {
             position.store(found.end.max(found.start + 1), Ordering::Relaxed);
         }
