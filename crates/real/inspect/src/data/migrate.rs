@@ -20,7 +20,7 @@ pub(super) struct MigrateCommands {
     unanswered: Vec<Migrate>,
     targets: LiteMap<SocketId, Target>,
     /// The keys that the running command has sent. The server runs one MIGRATE at a time.
-    keys: BTreeMap<Vec<u8>, Outcome>,
+    keys: BTreeMap<Vec<u8>, KeyTransfer>,
     /// A connection to a target has failed or ended while a command was unanswered.
     has_connection_failed: bool,
 }
@@ -33,8 +33,9 @@ struct Migrate {
     unsure: u32,
 }
 
+/// What the target has answered to the RESTORE of a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Outcome {
+enum KeyTransfer {
     Unanswered,
     Accepted,
     Refused,
@@ -66,7 +67,7 @@ impl MigrateCommands {
         while let Ok(Some(command)) = target.commands.decode(&CommandLimits::default()) {
             let is_restore = command.is(0, "restore-asking") || command.is(0, "restore");
             let key = if is_restore { command.word(1).map(<[u8]>::to_vec) } else { None };
-            self.keys.extend(key.clone().map(|key| (key, Outcome::Unanswered)));
+            self.keys.extend(key.clone().map(|key| (key, KeyTransfer::Unanswered)));
             target.unanswered.push_back(key);
         }
     }
@@ -77,7 +78,8 @@ impl MigrateCommands {
         target.replies.feed(bytes);
         while let Ok(Some(reply)) = target.replies.decode() {
             if let Some(key) = target.unanswered.pop_front().flatten() {
-                self.keys.insert(key, if reply.is_error() { Outcome::Refused } else { Outcome::Accepted });
+                self.keys
+                    .insert(key, if reply.is_error() { KeyTransfer::Refused } else { KeyTransfer::Accepted });
             }
         }
     }
@@ -113,10 +115,10 @@ impl MigrateCommands {
         };
         let Some(migrate) = self.unanswered.iter_mut().find(has_key) else { return };
         let count = |outcome| keys.values().filter(|it| **it == outcome).count() as u32;
-        migrate.unsure = count(Outcome::Unanswered);
+        migrate.unsure = count(KeyTransfer::Unanswered);
         let sent = keys.len() as u32;
         if migrate.unsure < sent {
-            let left = if copies(&migrate.command) { 0 } else { count(Outcome::Accepted) };
+            let left = if copies(&migrate.command) { 0 } else { count(KeyTransfer::Accepted) };
             cx.emit(Event::KeysMigrated { slot: key_slot(key), left, stay: sent - left });
         }
     }

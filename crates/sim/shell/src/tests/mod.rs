@@ -147,7 +147,7 @@ fn collector() -> (Writer, Arc<Mutex<String>>) {
     (Arc::new(move |text| locked(&sink).push_str(text)), printed)
 }
 
-struct Outcome {
+struct ScriptRun {
     /// Standard output and standard error.
     printed: String,
     ending: Ending,
@@ -157,16 +157,16 @@ struct Outcome {
 }
 
 /// Runs a script in bash.
-fn run(text: &str) -> Outcome {
+fn run(text: &str) -> ScriptRun {
     run_on(Dialect::Dash, true, false, text)
 }
 
 /// Runs a script in the `sh` of a machine.
-fn run_in(sh: Dialect, text: &str) -> Outcome {
+fn run_in(sh: Dialect, text: &str) -> ScriptRun {
     run_on(sh, false, false, text)
 }
 
-fn run_on(sh: Dialect, is_bash: bool, is_hurried: bool, text: &str) -> Outcome {
+fn run_on(sh: Dialect, is_bash: bool, is_hurried: bool, text: &str) -> ScriptRun {
     let toy = Toy { state: Arc::default(), sh, is_hurried };
     let (writer, printed) = collector();
     let mut shell = Interpreter::new(Arc::new(toy.clone()), Arc::clone(&writer), writer, is_bash);
@@ -178,7 +178,12 @@ fn run_on(sh: Dialect, is_bash: bool, is_hurried: bool, text: &str) -> Outcome {
         let mut state = locked(&toy.state);
         if let Poll::Ready(ending) = polled {
             let printed = locked(&printed).clone();
-            return Outcome { printed, ending, calls: state.calls.clone(), now_ms: state.now_ns / 1_000_000 };
+            return ScriptRun {
+                printed,
+                ending,
+                calls: state.calls.clone(),
+                now_ms: state.now_ns / 1_000_000,
+            };
         }
         let next = state.timers.pop_first().filter(|end_ns| !is_hurried && *end_ns < LONGEST_RUN_NS);
         state.now_ns = next.unwrap_or_else(|| panic!("{text}: the script waits for ever"));

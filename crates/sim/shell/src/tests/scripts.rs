@@ -2,7 +2,7 @@
 
 use proptest::prelude::*;
 
-use super::{Outcome, run, run_in};
+use super::{ScriptRun, run, run_in};
 use crate::{Dialect, Ending, parse};
 
 #[test]
@@ -87,7 +87,7 @@ fn scripts_print_what_they_print_in_a_shell() {
 fn programs_get_their_words_their_input_and_their_environment() {
     let script = "export REDISCLI_AUTH=pw\nuntil redis-cli -h a ping | grep -q PONG; do sleep 1; done\n\
                   echo yes | redis-cli --cluster create a:1";
-    let Outcome { ending, calls, now_ms, .. } = run(script);
+    let ScriptRun { ending, calls, now_ms, .. } = run(script);
     let expected = ["pw@redis-cli -h a ping"; 3];
     assert_eq!(calls[..3], expected);
     assert_eq!(calls[3], "pw@redis-cli --cluster create a:1 < yes");

@@ -6,7 +6,7 @@ use libc::{AF_INET, AF_INET6};
 use rcsim_process_api::Output;
 
 use super::Kernel;
-use super::call::{Call, Outcome, Stores, fail, field};
+use super::call::{Call, CallResult, Stores, fail, field};
 use super::scheduler::Answer;
 
 pub(super) fn family_of(ip: IpAddr) -> i32 {
@@ -22,7 +22,7 @@ fn loopback(family: i32) -> IpAddr {
 }
 
 /// The address that a socket of a family is given.
-pub(super) fn decode_for(family: i32, bytes: &[u8]) -> Outcome<SocketAddr> {
+pub(super) fn decode_for(family: i32, bytes: &[u8]) -> CallResult<SocketAddr> {
     let port = u16::from_be_bytes(field(bytes, 2));
     match u16::from_ne_bytes(field(bytes, 0)).into() {
         _ if bytes.len() < if family == AF_INET6 { 24 } else { 16 } => fail(libc::EINVAL),
@@ -63,7 +63,7 @@ pub(super) fn store_bytes(bytes: &[u8], call: &Call<'_>, stores: &mut Stores) {
 
 impl Kernel {
     /// `getaddrinfo`. Its errors are negative results, not values of `errno`.
-    pub(super) fn resolve(&mut self, call: &Call<'_>) -> Outcome {
+    pub(super) fn resolve(&mut self, call: &Call<'_>) -> CallResult {
         const EAI_ADDRFAMILY: i64 = -9;
         let [name, service] = call.inputs.map(String::from_utf8_lossy);
         let flags = call.int(2);

@@ -66,7 +66,7 @@ impl<'a> Iterator for Calls<'a> {
 }
 
 /// The result of a call that has succeeded, or the reason why it has not.
-pub(super) type Outcome<T = i64> = Result<T, Stop>;
+pub(super) type CallResult<T = i64> = Result<T, Stop>;
 
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Stop {
@@ -86,7 +86,7 @@ impl Stop {
     }
 }
 
-pub(super) fn fail<T>(errno: i32) -> Outcome<T> {
+pub(super) fn fail<T>(errno: i32) -> CallResult<T> {
     Err(Stop::Errno(errno))
 }
 

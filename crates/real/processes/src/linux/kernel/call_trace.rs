@@ -4,7 +4,7 @@
 #![allow(non_upper_case_globals)]
 
 use super::Kernel;
-use super::call::{Call, Outcome, SECOND_NS, Stop};
+use super::call::{Call, CallResult, SECOND_NS, Stop};
 use crate::linux::processor::abi::*;
 
 impl Kernel {
@@ -17,7 +17,11 @@ impl Kernel {
     }
 
     /// Executes a call. One that blocks gets a line then, and another with its result.
-    pub(super) fn trace(&mut self, call: &Call<'_>, execute: fn(&mut Self, &Call<'_>) -> Outcome) -> Outcome {
+    pub(super) fn trace(
+        &mut self,
+        call: &Call<'_>,
+        execute: fn(&mut Self, &Call<'_>) -> CallResult,
+    ) -> CallResult {
         let process = self.process().id;
         let thread = self.threads.current().id;
         let was_blocked = self.threads.current().blocker().is_some();

@@ -4,7 +4,7 @@ use rcsim_process_api::Exit;
 
 use super::Kernel;
 use super::arguments::{Out, Stored};
-use super::call::{Blocker, Outcome, Stop, fail};
+use super::call::{Blocker, CallResult, Stop, fail};
 use super::signals::SignalInfo;
 
 #[derive(Clone, Default)]
@@ -68,7 +68,7 @@ impl Kernel {
         }
     }
 
-    pub(super) fn wait4(&mut self, id: i32, status: Out<i32>, options: i32, usage: Out<Usage>) -> Outcome {
+    pub(super) fn wait4(&mut self, id: i32, status: Out<i32>, options: i32, usage: Out<Usage>) -> CallResult {
         let wanted = match id {
             -1 => Wanted::Any,
             1.. => Wanted::Process(id),
@@ -87,7 +87,7 @@ impl Kernel {
         info: Out<SignalInfo>,
         options: i32,
         usage: Out<Usage>,
-    ) -> Outcome {
+    ) -> CallResult {
         let wanted = match kind as u32 {
             _ if options & (libc::WEXITED | libc::WSTOPPED | libc::WCONTINUED) == 0 => {
                 return fail(libc::EINVAL);
@@ -103,7 +103,7 @@ impl Kernel {
         Ok(0)
     }
 
-    fn wait_for_child(&mut self, wanted: Wanted, options: i32) -> Outcome<Option<SignalInfo>> {
+    fn wait_for_child(&mut self, wanted: Wanted, options: i32) -> CallResult<Option<SignalInfo>> {
         let own_id = self.process().id;
         let own_group = self.process().group;
         let is_wanted = |id, parent_id, group| {
@@ -132,7 +132,7 @@ impl Kernel {
         }
     }
 
-    pub(super) fn await_exec(&mut self, child: i32) -> Outcome {
+    pub(super) fn await_exec(&mut self, child: i32) -> CallResult {
         if self.process_with_id(child).is_ok_and(|it| it.suspends_parent) {
             return Err(Stop::Blocked(Blocker::Transfer, None));
         }
@@ -142,7 +142,7 @@ impl Kernel {
         Ok(0)
     }
 
-    pub(super) fn write_to_parent(&mut self, place: Out<i32>, value: i32) -> Outcome {
+    pub(super) fn write_to_parent(&mut self, place: Out<i32>, value: i32) -> CallResult {
         let id = self.process().id;
         self.processes.children.writes.push((id, place, value));
         Ok(0)

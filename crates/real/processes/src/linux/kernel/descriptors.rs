@@ -7,7 +7,7 @@ use rcsim_preload::channel::LARGEST_TRANSFER;
 use rcsim_process_api::Output;
 
 use super::Kernel;
-use super::call::{Blocker, Call, Outcome, Stop, fail, field};
+use super::call::{Blocker, Call, CallResult, Stop, fail, field};
 use super::files::DiskFile;
 use super::pipes::{EventCounter, Pipe};
 use super::polling::Poller;
@@ -245,13 +245,13 @@ fn put<T>(table: &mut Vec<Option<T>>, index: usize, entry: T) {
 }
 
 impl Kernel {
-    pub(super) fn handle(&self, descriptor: i32) -> Outcome<Handle> {
+    pub(super) fn handle(&self, descriptor: i32) -> CallResult<Handle> {
         let handles = &self.process().descriptors.handles;
         handles.get(descriptor as usize).copied().flatten().ok_or(Stop::Errno(libc::EBADF))
     }
 
     /// The first unused descriptor from a number on.
-    pub(super) fn free_descriptor(&self, lowest: usize) -> Outcome<usize> {
+    pub(super) fn free_descriptor(&self, lowest: usize) -> CallResult<usize> {
         let descriptors = &self.process().descriptors;
         let descriptor = first_gap(&descriptors.handles, lowest.max(descriptors.first_unused));
         if (descriptor as u64) < self.process().descriptor_limit() {
@@ -271,7 +271,7 @@ impl Kernel {
     }
 
     /// Opens an object with the flags of `open`, which the calls for other objects share.
-    pub(super) fn open_object(&mut self, object: Object, flags: i32) -> Outcome {
+    pub(super) fn open_object(&mut self, object: Object, flags: i32) -> CallResult {
         let descriptor = self.free_descriptor(0).inspect_err(|_| {
             if let Object::File(file) = &object {
                 self.tell_disk(file.close_request());
@@ -281,7 +281,7 @@ impl Kernel {
         Ok(self.install(descriptor, handle, flags))
     }
 
-    pub(super) fn close(&mut self, descriptor: i32) -> Outcome {
+    pub(super) fn close(&mut self, descriptor: i32) -> CallResult {
         if self.threads.take_answer().is_some() {
             return Ok(0);
         }
@@ -337,7 +337,7 @@ impl Kernel {
         }
     }
 
-    pub(super) fn duplicate(&mut self, descriptor: i32, lowest: i32, flags: i32) -> Outcome {
+    pub(super) fn duplicate(&mut self, descriptor: i32, lowest: i32, flags: i32) -> CallResult {
         let handle = self.handle(descriptor)?;
         if lowest as u64 >= self.process().descriptor_limit() {
             return fail(libc::EINVAL);
@@ -347,7 +347,7 @@ impl Kernel {
         Ok(self.install(copy, handle, flags))
     }
 
-    pub(super) fn duplicate_to(&mut self, descriptor: i32, target: i32, flags: i32) -> Outcome {
+    pub(super) fn duplicate_to(&mut self, descriptor: i32, target: i32, flags: i32) -> CallResult {
         self.handle(descriptor)?;
         if descriptor == target {
             return Ok(target.into());
@@ -362,7 +362,7 @@ impl Kernel {
         self.duplicate(descriptor, target, flags)
     }
 
-    pub(super) fn fcntl(&mut self, call: &Call<'_>) -> Outcome {
+    pub(super) fn fcntl(&mut self, call: &Call<'_>) -> CallResult {
         let descriptor = call.int(0);
         let argument = call.int(2);
         let handle = self.handle(descriptor)?;
@@ -382,7 +382,7 @@ impl Kernel {
         }
     }
 
-    pub(super) fn ioctl(&mut self, call: &Call<'_>) -> Outcome {
+    pub(super) fn ioctl(&mut self, call: &Call<'_>) -> CallResult {
         let handle = self.handle(call.int(0))?;
         match u64::from(call.arguments[1] as u32) {
             libc::TCGETS | libc::TIOCGWINSZ => fail(libc::ENOTTY),
@@ -401,18 +401,18 @@ impl Kernel {
         }
     }
 
-    pub(super) fn set_close_on_exec(&mut self, descriptor: i32, is_set: bool) -> Outcome {
+    pub(super) fn set_close_on_exec(&mut self, descriptor: i32, is_set: bool) -> CallResult {
         self.handle(descriptor)?;
         self.process_mut().descriptors.set_close_on_exec(descriptor as usize, is_set);
         Ok(0)
     }
 
-    fn set_nonblocking(&mut self, handle: Handle, is_nonblocking: bool) -> Outcome {
+    fn set_nonblocking(&mut self, handle: Handle, is_nonblocking: bool) -> CallResult {
         self.open_files[handle].is_nonblocking = is_nonblocking;
         Ok(0)
     }
 
-    pub(super) fn read(&mut self, descriptor: i32, address: u64, length: u64) -> Outcome {
+    pub(super) fn read(&mut self, descriptor: i32, address: u64, length: u64) -> CallResult {
         let handle = self.handle(descriptor)?;
         if !self.open_files[handle].is_readable() {
             return fail(libc::EBADF);
@@ -435,7 +435,7 @@ impl Kernel {
     }
 
     /// `write`, and `send` with its flags. A blocking write returns when all bytes are taken.
-    pub(super) fn write(&mut self, descriptor: i32, bytes: &[u8], flags: i32) -> Outcome {
+    pub(super) fn write(&mut self, descriptor: i32, bytes: &[u8], flags: i32) -> CallResult {
         let handle = self.handle(descriptor)?;
         let earlier = self.threads.current().written;
         let file = &self.open_files[handle];
@@ -463,7 +463,7 @@ impl Kernel {
         }
     }
 
-    fn write_what_fits(&mut self, handle: Handle, bytes: &[u8]) -> Outcome {
+    fn write_what_fits(&mut self, handle: Handle, bytes: &[u8]) -> CallResult {
         let file = &mut self.open_files[handle];
         if !file.is_writable() {
             return fail(libc::EBADF);
@@ -500,7 +500,12 @@ impl Kernel {
     }
 
     /// Turns EAGAIN into waiting, unless the file is non-blocking or the timeout in the socket option has expired.
-    pub(super) fn block_if_necessary(&mut self, handle: Handle, outcome: Outcome, option: i32) -> Outcome {
+    pub(super) fn block_if_necessary(
+        &mut self,
+        handle: Handle,
+        outcome: CallResult,
+        option: i32,
+    ) -> CallResult {
         let file = &self.open_files[handle];
         if outcome == fail(libc::EAGAIN) && !file.is_nonblocking {
             let timeout_ns = match &file.object {

@@ -7,7 +7,7 @@ use rcsim_preload::channel::{LARGEST_TRANSFER, Order, request};
 use rcsim_process_api::{BinaryError, LoopStep};
 
 use super::Kernel;
-use super::call::{Blocker, Call, Outcome, Stop, fail, timespec_ns, timeval_ns};
+use super::call::{Blocker, Call, CallResult, Stop, fail, timespec_ns, timeval_ns};
 use super::descriptors::{Object, OpenFile};
 use super::polling::{Poller, milliseconds};
 use crate::linux::processor::abi::*;
@@ -16,12 +16,12 @@ use crate::linux::processor::abi::*;
 const YIELD_NS: u64 = 10_000;
 
 impl Kernel {
-    pub(super) fn dispatch(&mut self, call: &Call<'_>) -> Outcome {
+    pub(super) fn dispatch(&mut self, call: &Call<'_>) -> CallResult {
         let execute = if self.is_user_program() { Self::dispatch_noting_gaps } else { Self::dispatch_common };
         if self.call_trace.is_some() { self.trace(call, execute) } else { execute(self, call) }
     }
 
-    pub(super) fn dispatch_common(&mut self, call: &Call<'_>) -> Outcome {
+    pub(super) fn dispatch_common(&mut self, call: &Call<'_>) -> CallResult {
         self.descriptor_call(call)
             .or_else(|| self.task_call(call))
             .or_else(|| self.socket_call(call))
@@ -52,7 +52,7 @@ impl Kernel {
         }
     }
 
-    fn descriptor_call(&mut self, call: &Call<'_>) -> Option<Outcome> {
+    fn descriptor_call(&mut self, call: &Call<'_>) -> Option<CallResult> {
         let [first, second, third, fourth, ..] = call.arguments;
         let [input, second_input] = call.inputs;
         let descriptor = call.int(0);
@@ -86,7 +86,7 @@ impl Kernel {
         })
     }
 
-    fn task_call(&mut self, call: &Call<'_>) -> Option<Outcome> {
+    fn task_call(&mut self, call: &Call<'_>) -> Option<CallResult> {
         let [first, second, ..] = call.arguments;
         Some(match call.number {
             request::START => Ok(0),
@@ -136,7 +136,7 @@ impl Kernel {
         })
     }
 
-    fn socket_call(&mut self, call: &Call<'_>) -> Option<Outcome> {
+    fn socket_call(&mut self, call: &Call<'_>) -> Option<CallResult> {
         Some(match call.number {
             request::RESOLVE => self.resolve(call),
             SYS_socket => self.create_socket(call),
@@ -154,7 +154,7 @@ impl Kernel {
         })
     }
 
-    fn file_call(&mut self, call: &Call<'_>) -> Option<Outcome> {
+    fn file_call(&mut self, call: &Call<'_>) -> Option<CallResult> {
         let [first, second, third, fourth, ..] = call.arguments;
         let [input, _] = call.inputs;
         let descriptor = call.int(0);

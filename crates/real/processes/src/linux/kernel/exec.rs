@@ -9,7 +9,7 @@ use std::sync::Arc;
 use rcsim_process_api::{FileAnswer, FileRequest, Launch, Note};
 
 use super::Kernel;
-use super::call::{Blocker, Outcome, Stop, fail};
+use super::call::{Blocker, CallResult, Stop, fail};
 use crate::linux::executable::Executable;
 use crate::linux::launcher::{LONGEST_FIRST_LINE, MOST_INTERPRETERS, Surroundings};
 use crate::linux::overlay::File;
@@ -85,7 +85,7 @@ impl Kernel {
         self.note(Note::Started { directory: surroundings.directory.clone(), home });
     }
 
-    pub(super) fn start_image(&mut self, stack: u64) -> Outcome {
+    pub(super) fn start_image(&mut self, stack: u64) -> CallResult {
         self.process_mut().image.stack = stack;
         self.sleep(Blocker::Work, Some(self.process().image.load_ns))
     }
@@ -99,7 +99,7 @@ impl Kernel {
         }
     }
 
-    pub(super) fn execve(&mut self, mut command: Command) -> Outcome {
+    pub(super) fn execve(&mut self, mut command: Command) -> CallResult {
         /// With its zero byte.
         const LONGEST_STRING: usize = 128 << 10;
         self.process_mut().is_worker = false;
@@ -128,7 +128,7 @@ impl Kernel {
         Ok(0)
     }
 
-    pub(super) fn close_range_on_exec(&mut self, first: i32, last: i32) -> Outcome {
+    pub(super) fn close_range_on_exec(&mut self, first: i32, last: i32) -> CallResult {
         let end = self.process().descriptors.as_slice().len().min(last as u32 as usize + 1);
         (first as u32 as usize..end)
             .for_each(|descriptor| drop(self.set_close_on_exec(descriptor as i32, true)));
@@ -148,7 +148,7 @@ impl Kernel {
     }
 
     /// Follows `#!` lines, and returns the path of the executable without links.
-    fn find_executable(&mut self, command: &mut Command) -> Outcome<(String, Executable)> {
+    fn find_executable(&mut self, command: &mut Command) -> CallResult<(String, Executable)> {
         for _ in 0..=MOST_INTERPRETERS {
             self.check_access(libc::AT_FDCWD, &command.path, libc::X_OK)?;
             let path = self.path(libc::AT_FDCWD, &command.path)?;
@@ -181,7 +181,7 @@ impl Kernel {
         fail(libc::ELOOP)
     }
 
-    fn read_beginning(&mut self, path: &str) -> Outcome<Vec<u8>> {
+    fn read_beginning(&mut self, path: &str) -> CallResult<Vec<u8>> {
         let request = FileRequest::Open { path: path.to_owned(), mode: Default::default() };
         let FileAnswer::Opened(file) = self.ask_disk(request)? else { return fail(libc::EIO) };
         let answer = self.ask_disk(FileRequest::Read { file, offset: 0, length: LONGEST_FIRST_LINE });

@@ -7,7 +7,7 @@ use rcsim_process_api::{
 };
 
 use super::Kernel;
-use super::call::{Call, Outcome, SECOND_NS, Stop, Stores, fail};
+use super::call::{Call, CallResult, SECOND_NS, Stop, Stores, fail};
 use super::descriptors::{Handle, Object, OpenFile};
 use super::inodes::{Attributes, Inode};
 use super::machine::USER_ID;
@@ -46,7 +46,7 @@ impl DiskFile {
 
 impl Kernel {
     /// Blocks until the disk has answered, and returns the answer when the call is executed again.
-    pub(super) fn ask_disk(&mut self, request: FileRequest) -> Outcome<FileAnswer> {
+    pub(super) fn ask_disk(&mut self, request: FileRequest) -> CallResult<FileAnswer> {
         if let Some(disk) = self.own_disk() {
             return Ok(disk.answer(request)?);
         }
@@ -75,16 +75,16 @@ impl Kernel {
     }
 
     /// The absolute form of a path that is relative to a directory descriptor or to AT_FDCWD.
-    pub(super) fn path(&mut self, directory: i32, path: &[u8]) -> Outcome<String> {
+    pub(super) fn path(&mut self, directory: i32, path: &[u8]) -> CallResult<String> {
         self.absolute_path(directory, path, true)
     }
 
     /// Like [`Kernel::path`], but a symbolic link at the end is not followed.
-    pub(super) fn path_of_name(&mut self, directory: i32, path: &[u8]) -> Outcome<String> {
+    pub(super) fn path_of_name(&mut self, directory: i32, path: &[u8]) -> CallResult<String> {
         self.absolute_path(directory, path, false)
     }
 
-    fn absolute_path(&mut self, directory: i32, path: &[u8], follows_last: bool) -> Outcome<String> {
+    fn absolute_path(&mut self, directory: i32, path: &[u8], follows_last: bool) -> CallResult<String> {
         if std::str::from_utf8(path).is_err() {
             self.note(rcsim_process_api::Note::IgnoredOption(
                 "a byte of a file name that is not UTF-8".to_owned(),
@@ -108,7 +108,7 @@ impl Kernel {
             .ok_or(Stop::Errno(libc::ENAMETOOLONG))
     }
 
-    pub(super) fn disk_file(&mut self, handle: Handle) -> Outcome<&mut DiskFile> {
+    pub(super) fn disk_file(&mut self, handle: Handle) -> CallResult<&mut DiskFile> {
         match &mut self.open_files[handle].object {
             Object::File(file) => Ok(file),
             _ => fail(libc::EINVAL),
@@ -116,7 +116,7 @@ impl Kernel {
     }
 
     /// Opens the same file with an offset of its own, even if it was renamed or deleted.
-    pub(super) fn reopen(&mut self, handle: Handle, flags: i32) -> Outcome {
+    pub(super) fn reopen(&mut self, handle: Handle, flags: i32) -> CallResult {
         let old = self.disk_file(handle)?;
         let id = old.id;
         let inode = old.inode;
@@ -135,7 +135,7 @@ impl Kernel {
         )
     }
 
-    pub(super) fn open(&mut self, directory: i32, path: &[u8], flags: i32, permissions: u32) -> Outcome {
+    pub(super) fn open(&mut self, directory: i32, path: &[u8], flags: i32, permissions: u32) -> CallResult {
         let needs_directory = path.ends_with(b"/");
         let path = self.path(directory, path)?;
         if !self.is_user_program() && (path.ends_with(".so") || path.contains(".so.")) {
@@ -180,7 +180,7 @@ impl Kernel {
         descriptor: i32,
         position: u64,
         is_allowed: fn(&OpenFile) -> bool,
-    ) -> Outcome<Handle> {
+    ) -> CallResult<Handle> {
         let handle = self.handle(descriptor)?;
         match &self.open_files[handle] {
             _ if (position as i64) < 0 => fail(libc::EINVAL),
@@ -197,7 +197,7 @@ impl Kernel {
         address: u64,
         length: usize,
         position: Option<u64>,
-    ) -> Outcome {
+    ) -> CallResult {
         let file = self.disk_file(handle)?;
         let Some(offset) = position.or(file.offset) else { return Ok(0) };
         let request = FileRequest::Read { file: file.id, offset, length: length as u64 };
@@ -207,7 +207,7 @@ impl Kernel {
     }
 
     /// Writes at a position, or else at the file's offset.
-    pub(super) fn write_file(&mut self, handle: Handle, bytes: &[u8], position: Option<u64>) -> Outcome {
+    pub(super) fn write_file(&mut self, handle: Handle, bytes: &[u8], position: Option<u64>) -> CallResult {
         position.map(check_position).transpose()?;
         let appends = self.open_files[handle].appends;
         let DiskFile { id: file, inode, offset, .. } = *self.disk_file(handle)?;
@@ -223,14 +223,14 @@ impl Kernel {
         self.advance(handle, bytes.len(), position)
     }
 
-    pub(super) fn advance(&mut self, handle: Handle, length: usize, position: Option<u64>) -> Outcome {
+    pub(super) fn advance(&mut self, handle: Handle, length: usize, position: Option<u64>) -> CallResult {
         if let (None, Some(offset)) = (position, &mut self.disk_file(handle)?.offset) {
             *offset += length as u64;
         }
         Ok(length as i64)
     }
 
-    pub(super) fn seek(&mut self, call: &Call<'_>) -> Outcome {
+    pub(super) fn seek(&mut self, call: &Call<'_>) -> CallResult {
         let handle = self.handle(call.int(0))?;
         let current = match &self.open_files[handle].object {
             Object::File(file) => file.offset,
@@ -258,12 +258,12 @@ impl Kernel {
         Ok(target as i64)
     }
 
-    pub(super) fn sync_file(&mut self, descriptor: i32) -> Outcome {
+    pub(super) fn sync_file(&mut self, descriptor: i32) -> CallResult {
         let file = self.disk_file(self.handle(descriptor)?)?.id;
         self.ask_disk(FileRequest::Sync { file }).map(|_| 0)
     }
 
-    pub(super) fn truncate_file(&mut self, descriptor: i32, length: u64) -> Outcome {
+    pub(super) fn truncate_file(&mut self, descriptor: i32, length: u64) -> CallResult {
         let length = check_position(length)?;
         let handle = self.handle(descriptor)?;
         let DiskFile { id: file, inode, .. } = *self.disk_file(handle)?;
@@ -280,7 +280,7 @@ impl Kernel {
         Ok(0)
     }
 
-    pub(super) fn make_directory(&mut self, directory: i32, path: &[u8], permissions: u32) -> Outcome {
+    pub(super) fn make_directory(&mut self, directory: i32, path: &[u8], permissions: u32) -> CallResult {
         let path = self.path_of_name(directory, path)?;
         self.ask_disk(FileRequest::MakeDirectory { path: path.clone() })?;
         self.inode_at(&path, Some(permissions & !self.process().umask));
@@ -288,7 +288,7 @@ impl Kernel {
     }
 
     /// `unlinkat`.
-    pub(super) fn remove(&mut self, directory: i32, path: &[u8], flags: i32) -> Outcome {
+    pub(super) fn remove(&mut self, directory: i32, path: &[u8], flags: i32) -> CallResult {
         let path = self.path_of_name(directory, path)?;
         self.ask_disk(match flags {
             0 => FileRequest::Unlink { path: path.clone() },
@@ -299,7 +299,7 @@ impl Kernel {
         Ok(0)
     }
 
-    pub(super) fn rename(&mut self, directories: [i32; 2], [from, to]: [&[u8]; 2]) -> Outcome {
+    pub(super) fn rename(&mut self, directories: [i32; 2], [from, to]: [&[u8]; 2]) -> CallResult {
         let from = self.path_of_name(directories[0], from)?;
         let to = self.path_of_name(directories[1], to)?;
         if to.strip_prefix(&from).is_some_and(|rest| rest.starts_with('/')) {
@@ -311,7 +311,7 @@ impl Kernel {
     }
 
     /// `truncate`, which takes two requests: the host keeps the file open between them.
-    pub(super) fn truncate_path(&mut self, path: &[u8], length: u64) -> Outcome {
+    pub(super) fn truncate_path(&mut self, path: &[u8], length: u64) -> CallResult {
         let path = self.path(libc::AT_FDCWD, path)?;
         let length = check_position(length)?;
         if let FileAnswer::Opened(file) =
@@ -324,14 +324,14 @@ impl Kernel {
         Ok(0)
     }
 
-    pub(super) fn ask_status(&mut self, request: FileRequest) -> Outcome<Status> {
+    pub(super) fn ask_status(&mut self, request: FileRequest) -> CallResult<Status> {
         let FileAnswer::Status { is_directory, length } = self.ask_disk(request)? else {
             return fail(libc::EIO);
         };
         Ok(Status { file_type: if is_directory { libc::S_IFDIR } else { libc::S_IFREG }, length })
     }
 
-    pub(super) fn fstat(&mut self, descriptor: i32, address: u64) -> Outcome {
+    pub(super) fn fstat(&mut self, descriptor: i32, address: u64) -> CallResult {
         let (status, attributes) = match &self.open_files[self.handle(descriptor)?].object {
             &Object::File(DiskFile { id: file, inode, .. }) => {
                 (self.ask_status(FileRequest::FileStatus { file })?, self.inodes.attributes(inode))
@@ -342,7 +342,7 @@ impl Kernel {
     }
 
     /// `stat`; with a null address, `access`.
-    pub(super) fn stat(&mut self, directory: i32, path: &[u8], address: u64) -> Outcome {
+    pub(super) fn stat(&mut self, directory: i32, path: &[u8], address: u64) -> CallResult {
         let needs_directory = path.ends_with(b"/");
         let path = self.path(directory, path)?;
         let (status, attributes) = if self.is_pseudo_file(&path) {
@@ -359,7 +359,7 @@ impl Kernel {
         store_status(status, attributes, address, &mut self.stores)
     }
 
-    pub(super) fn change_directory(&mut self, path: &[u8]) -> Outcome {
+    pub(super) fn change_directory(&mut self, path: &[u8]) -> CallResult {
         let path = self.path(libc::AT_FDCWD, path)?;
         if self.ask_status(FileRequest::PathStatus { path: path.clone() })?.file_type != libc::S_IFDIR {
             return fail(libc::ENOTDIR);
@@ -368,7 +368,7 @@ impl Kernel {
         Ok(0)
     }
 
-    pub(super) fn getcwd(&mut self, address: u64, capacity: u64) -> Outcome {
+    pub(super) fn getcwd(&mut self, address: u64, capacity: u64) -> CallResult {
         let text = format!("{}\0", self.process().directory);
         if text.len() as u64 > capacity {
             return fail(libc::ERANGE);
@@ -377,7 +377,7 @@ impl Kernel {
         Ok(text.len() as i64)
     }
 
-    pub(super) fn read_directory(&mut self, call: &Call<'_>) -> Outcome {
+    pub(super) fn read_directory(&mut self, call: &Call<'_>) -> CallResult {
         let handle = self.handle(call.int(0))?;
         if let Object::File(DiskFile { path, listing: None, .. }) = &self.open_files[handle].object {
             let FileAnswer::Names(names) = self.ask_disk(FileRequest::List { path: path.clone() })? else {
@@ -404,7 +404,7 @@ impl Kernel {
 }
 
 /// Refuses an offset or a length that the server has passed, if it is too large.
-fn check_position(position: u64) -> Outcome<u64> {
+fn check_position(position: u64) -> CallResult<u64> {
     match position {
         ..=FARTHEST_POSITION => Ok(position),
         _ if (position as i64) < 0 => fail(libc::EINVAL),
@@ -472,7 +472,7 @@ pub(super) fn store_status(
     attributes: Attributes,
     address: u64,
     stores: &mut Stores,
-) -> Outcome {
+) -> CallResult {
     const BLOCK_SIZE: u64 = 4096;
     let Status { file_type, length } = status;
     let Attributes { device, number, links, permissions, modified_ns, accessed_ns } = attributes;

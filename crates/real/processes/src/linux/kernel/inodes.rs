@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use super::Kernel;
-use super::call::{Blocker, Call, Outcome, Stop, fail};
+use super::call::{Blocker, Call, CallResult, Stop, fail};
 use super::descriptors::Object;
 use crate::linux::overlay::File;
 
@@ -114,7 +114,7 @@ impl Kernel {
         }
     }
 
-    pub(super) fn chmod(&mut self, path: &[u8], mode: u32) -> Outcome {
+    pub(super) fn chmod(&mut self, path: &[u8], mode: u32) -> CallResult {
         self.stat(libc::AT_FDCWD, path, 0)?;
         let path = self.path(libc::AT_FDCWD, path)?;
         let inode = self.inode_at(&path, None);
@@ -122,7 +122,7 @@ impl Kernel {
         Ok(0)
     }
 
-    pub(super) fn fchmod(&mut self, descriptor: i32, mode: u32) -> Outcome {
+    pub(super) fn fchmod(&mut self, descriptor: i32, mode: u32) -> CallResult {
         if let Object::File(file) = &self.open_files[self.handle(descriptor)?].object {
             self.inodes.all[file.inode.0].permissions = Some(mode & PERMISSIONS);
         }
@@ -130,7 +130,7 @@ impl Kernel {
     }
 
     /// A lock belongs to the open file, so duplicated and inherited descriptors share it.
-    pub(super) fn flock(&mut self, call: &Call<'_>) -> Outcome {
+    pub(super) fn flock(&mut self, call: &Call<'_>) -> CallResult {
         let handle = self.handle(call.int(0))?;
         let operation = call.int(1) & !libc::LOCK_NB;
         if ![libc::LOCK_SH, libc::LOCK_EX, libc::LOCK_UN].contains(&operation) {

@@ -5,7 +5,7 @@ use rand_chacha::ChaCha8Rng;
 use rcsim_preload::channel::{LARGEST_TRANSFER, STACK_LIMIT};
 use rcsim_process_api::Launch;
 
-use super::call::{Call, Outcome, Stores, fail};
+use super::call::{Call, CallResult, Stores, fail};
 use super::descriptors::DESCRIPTOR_LIMIT;
 use crate::linux::processor::abi;
 
@@ -32,7 +32,7 @@ impl Machine {
         (10_000 + self.random.next_u32() % 80_000) as i32
     }
 
-    pub(super) fn random_bytes(&mut self, address: u64, length: u64, stores: &mut Stores) -> Outcome {
+    pub(super) fn random_bytes(&mut self, address: u64, length: u64, stores: &mut Stores) -> CallResult {
         let mut bytes = vec![0; LARGEST_TRANSFER.min(length as usize)];
         self.random.fill_bytes(&mut bytes);
         stores.put(address, &bytes);
@@ -40,7 +40,7 @@ impl Machine {
     }
 
     /// Executes a call whose result never changes; `None` for any other call.
-    pub(super) fn answer(&self, call: &Call<'_>, stores: &mut Stores) -> Option<Outcome> {
+    pub(super) fn answer(&self, call: &Call<'_>, stores: &mut Stores) -> Option<CallResult> {
         let [first, second, third, ..] = call.arguments;
         match call.number {
             libc::SYS_uname => stores.put(first, &self.system_names()),

@@ -6,7 +6,7 @@
 use rcsim_preload::channel::STACK_LIMIT;
 
 use super::Kernel;
-use super::call::{Call, Outcome, fail};
+use super::call::{Call, CallResult, fail};
 use super::call_trace::path_argument;
 use super::descriptors::Object;
 use super::pseudo_files::PseudoFile;
@@ -16,7 +16,7 @@ use crate::linux::system::page_size;
 
 impl Kernel {
     /// `None` if the disk answers the call.
-    pub(super) fn own_file_call(&mut self, call: &Call<'_>) -> Option<Outcome> {
+    pub(super) fn own_file_call(&mut self, call: &Call<'_>) -> Option<CallResult> {
         let path = call.inputs[0];
         match call.number {
             SYS_fstat => return Some(self.stat_descriptor(call.int(0), call.arguments[1])),
@@ -65,7 +65,7 @@ impl Kernel {
     }
 
     /// Gives each pipe and output its own inode number. `diff` and `cmp` would take any two for the same file.
-    fn stat_descriptor(&mut self, descriptor: i32, address: u64) -> Outcome {
+    fn stat_descriptor(&mut self, descriptor: i32, address: u64) -> CallResult {
         self.fstat(descriptor, address)?;
         if !matches!(self.open_files[self.handle(descriptor)?].object, Object::File(_) | Object::Pseudo(_)) {
             let field = address.wrapping_add(std::mem::offset_of!(stat, st_ino) as u64);

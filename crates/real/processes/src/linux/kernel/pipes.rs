@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use libc::{EPOLLERR, EPOLLHUP, EPOLLIN, EPOLLOUT, PIPE_BUF};
 
 use super::Kernel;
-use super::call::{Outcome, Stop, Stores, fail, word};
+use super::call::{CallResult, Stop, Stores, fail, word};
 use super::descriptors::{Handle, Object};
 
 /// The default of Linux.
@@ -23,7 +23,7 @@ pub(super) struct Pipe {
 }
 
 impl Pipe {
-    pub(super) fn read(&mut self, address: u64, length: usize, stores: &mut Stores) -> Outcome {
+    pub(super) fn read(&mut self, address: u64, length: usize, stores: &mut Stores) -> CallResult {
         if self.bytes.is_empty() && !self.is_writer_closed && length > 0 {
             return fail(libc::EAGAIN);
         }
@@ -81,7 +81,7 @@ impl EventCounter {
         self.count = self.count.saturating_add(count);
     }
 
-    pub(super) fn read(&mut self, address: u64, length: usize, stores: &mut Stores) -> Outcome {
+    pub(super) fn read(&mut self, address: u64, length: usize, stores: &mut Stores) -> CallResult {
         if length < 8 {
             return fail(libc::EINVAL);
         }
@@ -92,7 +92,7 @@ impl EventCounter {
         Ok(8)
     }
 
-    pub(super) fn write(&mut self, bytes: &[u8]) -> Outcome {
+    pub(super) fn write(&mut self, bytes: &[u8]) -> CallResult {
         if bytes.len() < 8 || word(bytes, 0) == u64::MAX || self.timer.is_some() {
             return fail(libc::EINVAL);
         }
@@ -106,7 +106,7 @@ impl EventCounter {
 }
 
 impl Kernel {
-    pub(super) fn create_pipe(&mut self, address: u64, flags: i32) -> Outcome {
+    pub(super) fn create_pipe(&mut self, address: u64, flags: i32) -> CallResult {
         self.free_descriptor(self.free_descriptor(0)? + 1)?;
         let reader = self.open_object(Object::PipeReader(Pipe::default()), flags)? as i32;
         let writer = self.open_object(Object::PipeWriter(Some(self.handle(reader)?)), flags)? as i32;
@@ -114,14 +114,14 @@ impl Kernel {
         Ok(0)
     }
 
-    pub(super) fn create_event_counter(&mut self, value: u32, flags: i32) -> Outcome {
+    pub(super) fn create_event_counter(&mut self, value: u32, flags: i32) -> CallResult {
         if flags & libc::EFD_SEMAPHORE != 0 {
             return Err(Stop::unsimulated("eventfd (with EFD_SEMAPHORE)"));
         }
         self.open_object(Object::EventCounter(EventCounter { count: value.into(), timer: None }), flags)
     }
 
-    pub(super) fn pipe_capacity(&self, descriptor: i32) -> Outcome {
+    pub(super) fn pipe_capacity(&self, descriptor: i32) -> CallResult {
         match self.open_files[self.handle(descriptor)?].object {
             Object::PipeReader(_) | Object::PipeWriter(_) => Ok(CAPACITY as i64),
             _ => fail(libc::EBADF),
@@ -129,7 +129,7 @@ impl Kernel {
     }
 
     /// Takes as many bytes as fit.
-    pub(super) fn write_pipe(&mut self, reader: Option<Handle>, bytes: &[u8]) -> Outcome {
+    pub(super) fn write_pipe(&mut self, reader: Option<Handle>, bytes: &[u8]) -> CallResult {
         if bytes.is_empty() {
             return Ok(0);
         }

@@ -6,7 +6,7 @@ use libc::{EPOLLERR, EPOLLHUP, EPOLLIN, EPOLLOUT};
 use rcsim_process_api::Task;
 
 use super::Kernel;
-use super::call::{Blocker, Call, Outcome, Stop, fail, field};
+use super::call::{Blocker, Call, CallResult, Stop, fail, field};
 use super::descriptors::{Handle, Object};
 use watches::Watches;
 
@@ -139,7 +139,7 @@ impl Kernel {
             if poller.watched().any(|(_, inner)| inner == other || self.watches(inner, other)))
     }
 
-    fn poller_mut(&mut self, descriptor: i32) -> Outcome<&mut Poller> {
+    fn poller_mut(&mut self, descriptor: i32) -> CallResult<&mut Poller> {
         let handle = self.handle(descriptor)?;
         match &mut self.open_files[handle].object {
             Object::Poller(poller) => Ok(poller),
@@ -147,7 +147,7 @@ impl Kernel {
         }
     }
 
-    pub(super) fn epoll_ctl(&mut self, call: &Call<'_>) -> Outcome {
+    pub(super) fn epoll_ctl(&mut self, call: &Call<'_>) -> CallResult {
         let descriptor = call.int(2);
         let event = call.inputs[0];
         let handle = self.handle(descriptor)?;
@@ -185,7 +185,7 @@ impl Kernel {
         Ok(0)
     }
 
-    pub(super) fn epoll_wait(&mut self, call: &Call<'_>) -> Outcome {
+    pub(super) fn epoll_wait(&mut self, call: &Call<'_>) -> CallResult {
         if call.int(2) <= 0 {
             return fail(libc::EINVAL);
         }
@@ -226,7 +226,7 @@ impl Kernel {
     }
 
     /// Fills `reported` with the ready files of a poller, in the order in which they became ready.
-    fn collect_ready_watches(&mut self, descriptor: i32, capacity: usize) -> Outcome<()> {
+    fn collect_ready_watches(&mut self, descriptor: i32, capacity: usize) -> CallResult<()> {
         self.open_files.wake_watches();
         let mut watches = std::mem::take(&mut self.poller_mut(descriptor)?.watches);
         self.event_loop.reported.clear();
@@ -250,7 +250,7 @@ impl Kernel {
         Ok(())
     }
 
-    pub(super) fn poll(&mut self, address: u64, entries: &[u8], timeout_ns: Option<u64>) -> Outcome {
+    pub(super) fn poll(&mut self, address: u64, entries: &[u8], timeout_ns: Option<u64>) -> CallResult {
         let mut entries = entries.to_vec();
         let mut count = 0;
         for entry in entries.chunks_exact_mut(size_of::<libc::pollfd>()) {
@@ -272,7 +272,7 @@ impl Kernel {
     }
 
     /// The input has the set for reading, and then that for writing. No file ever has an exception.
-    pub(super) fn select(&mut self, call: &Call<'_>, timeout_ns: Option<u64>) -> Outcome {
+    pub(super) fn select(&mut self, call: &Call<'_>, timeout_ns: Option<u64>) -> CallResult {
         let (reading, writing) = call.inputs[0].split_at(call.inputs[0].len() / 2);
         let mut results = [(); 3].map(|()| vec![0; writing.len()]);
         let mut count = 0;

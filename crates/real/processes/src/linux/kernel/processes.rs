@@ -4,7 +4,7 @@ use rcsim_preload::channel::query::SNAPSHOT_SLOT;
 use rcsim_process_api::{DATA_DIRECTORY, Exit, Output};
 
 use super::Kernel;
-use super::call::{Call, Outcome, Stop, fail, word};
+use super::call::{Call, CallResult, Stop, fail, word};
 use super::children::{Children, Zombie};
 use super::descriptors::Descriptors;
 use super::exec::{Image, Load};
@@ -136,19 +136,19 @@ impl Kernel {
     }
 
     /// 0 stands for the current process.
-    pub(super) fn process_with_id(&mut self, id: i32) -> Outcome<&mut Process> {
+    pub(super) fn process_with_id(&mut self, id: i32) -> CallResult<&mut Process> {
         let slot = if id == 0 { Some(self.threads.current().slot) } else { self.processes.slot_of(id) };
         Ok(self.processes.get_mut(slot.ok_or(Stop::Errno(libc::ESRCH))?))
     }
 
     /// Moves a process into a group, or with 0 into its own, and returns the group.
-    pub(super) fn set_group(&mut self, id: i32, group: i32) -> Outcome {
+    pub(super) fn set_group(&mut self, id: i32, group: i32) -> CallResult {
         let process = self.process_with_id(id)?;
         process.group = if group == 0 { process.id } else { group };
         Ok(process.group.into())
     }
 
-    pub(super) fn create_session(&mut self) -> Outcome {
+    pub(super) fn create_session(&mut self) -> CallResult {
         let process = self.process_mut();
         (process.session, process.group) = (process.id, process.id);
         Ok(process.id.into())
@@ -163,14 +163,14 @@ impl Kernel {
     }
 
     /// Lets the host charge the time of a fork. `memory` is a counter of the server, which a bug can make absurd.
-    pub(super) fn prepare_fork(&mut self, memory: u64) -> Outcome {
+    pub(super) fn prepare_fork(&mut self, memory: u64) -> CallResult {
         match self.threads.take_answer() {
             Some(_) => Ok(0),
             None => self.ask_host(|request| Output::Fork { request, memory: memory.min(MEMORY) }),
         }
     }
 
-    pub(super) fn clone_task(&mut self, call: &Call<'_>) -> Outcome {
+    pub(super) fn clone_task(&mut self, call: &Call<'_>) -> CallResult {
         let flags = call.int(0);
         let [_, _, parent_copy, exit_futex, ..] = call.arguments;
         let (place, id) = if flags & libc::CLONE_THREAD != 0 {
@@ -189,7 +189,7 @@ impl Kernel {
         Ok((place as i64) << 32 | i64::from(id))
     }
 
-    fn fork(&mut self, suspends_parent: bool) -> Outcome<(usize, i32)> {
+    fn fork(&mut self, suspends_parent: bool) -> CallResult<(usize, i32)> {
         let slot = self.processes.free_slot().ok_or(Stop::Errno(libc::EAGAIN))?;
         let id = self.threads.create(slot, self.threads.current().index).id;
         let parent = self.processes.get(self.threads.current().slot);
@@ -212,7 +212,7 @@ impl Kernel {
         Ok((slot, id))
     }
 
-    pub(super) fn exit_thread(&mut self, status: i32) -> Outcome {
+    pub(super) fn exit_thread(&mut self, status: i32) -> CallResult {
         let thread = self.threads.current();
         let id = thread.id;
         let slot = thread.slot;
@@ -225,7 +225,7 @@ impl Kernel {
         Err(Stop::Ended)
     }
 
-    pub(super) fn exit_process(&mut self, status: i32) -> Outcome {
+    pub(super) fn exit_process(&mut self, status: i32) -> CallResult {
         self.end_process(self.threads.current().slot, Exit::Status(status & 0xff));
         Err(Stop::Ended)
     }
@@ -260,7 +260,7 @@ impl Kernel {
     }
 
     /// Stores the limits of a resource at an address, and replaces them unless `new` is empty.
-    pub(super) fn exchange_limits(&mut self, resource: i32, new: &[u8], address: u64) -> Outcome {
+    pub(super) fn exchange_limits(&mut self, resource: i32, new: &[u8], address: u64) -> CallResult {
         let limits = self.process_mut().limits.get_mut(resource as usize).ok_or(Stop::Errno(libc::EINVAL))?;
         let old = *limits;
         match [0, 1].map(|index| word(new, index)) {
@@ -273,7 +273,7 @@ impl Kernel {
         Ok(0)
     }
 
-    pub(super) fn prctl(&mut self, call: &Call<'_>) -> Outcome {
+    pub(super) fn prctl(&mut self, call: &Call<'_>) -> CallResult {
         const LONGEST_NAME: usize = 15;
         const PR_CAPBSET_READ: i32 = 23;
         match call.int(0) {

@@ -7,7 +7,7 @@ use rcsim_preload::channel::request;
 use rcsim_process_api::{BinaryError, Note, Output};
 
 use super::Kernel;
-use super::call::{Blocker, Call, Outcome, Stop, fail, timespec_ns, word};
+use super::call::{Blocker, Call, CallResult, Stop, fail, timespec_ns, word};
 use super::exec::Command;
 use super::timers::{Notification, Setting, TimerName};
 use crate::linux::processor::abi::*;
@@ -19,7 +19,7 @@ impl Kernel {
         }
     }
 
-    pub(super) fn dispatch_noting_gaps(&mut self, call: &Call<'_>) -> Outcome {
+    pub(super) fn dispatch_noting_gaps(&mut self, call: &Call<'_>) -> CallResult {
         // The library has moved the mask to the last argument.
         let has_mask = matches!(call.number, SYS_rt_sigsuspend | SYS_ppoll | SYS_pselect6 | SYS_epoll_pwait)
             && call.arguments[5] != 0;
@@ -48,7 +48,7 @@ impl Kernel {
         }
     }
 
-    fn process_call(&mut self, call: &Call<'_>) -> Option<Outcome> {
+    fn process_call(&mut self, call: &Call<'_>) -> Option<CallResult> {
         let [input, second_input] = call.inputs;
         Some(match call.number {
             request::START => self.start_image(call.arguments[0]),
@@ -77,7 +77,7 @@ impl Kernel {
         })
     }
 
-    fn timer_call(&mut self, call: &Call<'_>) -> Option<Outcome> {
+    fn timer_call(&mut self, call: &Call<'_>) -> Option<CallResult> {
         let input = call.inputs[0];
         let id = TimerName::Id(call.at(0));
         let file = TimerName::Descriptor(call.at(0));
@@ -100,7 +100,7 @@ impl Kernel {
 }
 
 /// A process without privileges can only set the IDs that it has; -1 keeps one.
-fn keep_user(ids: &[i32]) -> Outcome {
+fn keep_user(ids: &[i32]) -> CallResult {
     if ids.iter().all(|&id| id == -1 || i64::from(id) == super::machine::USER_ID) {
         Ok(0)
     } else {

@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use rcsim_preload::channel::PROCESS_STATUS;
 
 use super::Kernel;
-use super::call::{Outcome, Stores, fail};
+use super::call::{CallResult, Stores, fail};
 use super::descriptors::Object;
 use super::machine::Machine;
 use super::user_program::REPORT_DEVICE;
@@ -57,7 +57,7 @@ impl PseudoFile {
         length: usize,
         machine: &mut Machine,
         stores: &mut Stores,
-    ) -> Outcome {
+    ) -> CallResult {
         match self {
             Self::Null | Self::Report => Ok(0),
             Self::Zero => {
@@ -83,7 +83,7 @@ impl Kernel {
         owns(path) && (!self.is_user_program() || self.open_pseudo_file(path).is_ok())
     }
 
-    pub(super) fn open_pseudo_file(&self, path: &str) -> Outcome<Object> {
+    pub(super) fn open_pseudo_file(&self, path: &str) -> CallResult<Object> {
         let text = |bytes: &[u8]| PseudoFile::Text { bytes: bytes.to_vec(), offset: 0 };
         let path = path.replace(&format!("/proc/{}/", self.process().id), "/proc/self/");
         let further = if self.is_user_program() { &[] } else { SERVER_FILES };

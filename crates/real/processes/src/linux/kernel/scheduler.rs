@@ -9,7 +9,7 @@ use rcsim_preload::channel::{CallHeader, Delivery, Order, THREADS, request};
 use rcsim_process_api::{BinaryError, FileAnswer, FileError, Output, RequestId, Task, Wait};
 
 use super::Kernel;
-use super::call::{Blocker, Call, Calls, Outcome, Stop};
+use super::call::{Blocker, Call, CallResult, Calls, Stop};
 use super::pacing::{Pacing, Subject, ThreadPace};
 use super::signals::ThreadSignals;
 use super::waits::waits_for_wall_clock;
@@ -528,14 +528,14 @@ impl Kernel {
     }
 
     /// Sends a request to the host, and blocks the current thread until the answer.
-    pub(super) fn ask_host<T>(&mut self, output: impl FnOnce(RequestId) -> Output) -> Outcome<T> {
+    pub(super) fn ask_host<T>(&mut self, output: impl FnOnce(RequestId) -> Output) -> CallResult<T> {
         let request = self.threads.new_request();
         self.outputs.push(output(request));
         Err(Stop::Blocked(Blocker::Host(request), None))
     }
 
     /// Blocks the current thread, or returns `Ok` if the timeout of its call has expired.
-    pub(super) fn block_for(&mut self, blocker: Blocker, timeout_ns: Option<u64>) -> Outcome<()> {
+    pub(super) fn block_for(&mut self, blocker: Blocker, timeout_ns: Option<u64>) -> CallResult<()> {
         match self.threads.deadline(self.clock.monotonic_ns, timeout_ns) {
             Some(deadline) if deadline <= self.now() => Ok(()),
             deadline => Err(Stop::Blocked(blocker, deadline)),

@@ -6,7 +6,7 @@ use rcsim_process_api::Exit;
 
 use super::Kernel;
 use super::arguments::{Out, Stored};
-use super::call::{Blocker, Call, Outcome, SECOND_NS, Stop, fail, timeval_ns, word};
+use super::call::{Blocker, Call, CallResult, SECOND_NS, Stop, fail, timeval_ns, word};
 use super::machine::USER_ID;
 
 const SIGNALS: usize = 64;
@@ -140,7 +140,7 @@ impl ThreadSignals {
 }
 
 impl Kernel {
-    pub(super) fn sigaction(&mut self, call: &Call<'_>) -> Outcome {
+    pub(super) fn sigaction(&mut self, call: &Call<'_>) -> CallResult {
         let signal = call.int(0);
         let input = call.inputs[0];
         if !(1..=SIGNALS as i32).contains(&signal)
@@ -158,7 +158,7 @@ impl Kernel {
         Ok(0)
     }
 
-    pub(super) fn sigprocmask(&mut self, call: &Call<'_>) -> Outcome {
+    pub(super) fn sigprocmask(&mut self, call: &Call<'_>) -> CallResult {
         let signals = &mut self.threads.current_mut().signals;
         let old = signals.mask;
         let set = word(call.inputs[0], 0);
@@ -173,7 +173,7 @@ impl Kernel {
         Ok(0)
     }
 
-    pub(super) fn kill(&mut self, id: i32, signal: i32) -> Outcome {
+    pub(super) fn kill(&mut self, id: i32, signal: i32) -> CallResult {
         check_signal(signal)?;
         match self.processes.slot_of(id) {
             Some(slot) => self.signal_process(slot, signal, self.process().id),
@@ -184,7 +184,7 @@ impl Kernel {
     }
 
     /// 0 stands for the group of the current process.
-    pub(super) fn kill_group(&mut self, group: i32, signal: i32) -> Outcome {
+    pub(super) fn kill_group(&mut self, group: i32, signal: i32) -> CallResult {
         check_signal(signal)?;
         let sender = self.process().id;
         let group = if group == 0 { self.process().group } else { group };
@@ -197,7 +197,7 @@ impl Kernel {
         if self.threads.has_current_ended() { Err(Stop::Ended) } else { Ok(0) }
     }
 
-    pub(super) fn kill_thread(&mut self, id: i32, signal: i32) -> Outcome {
+    pub(super) fn kill_thread(&mut self, id: i32, signal: i32) -> CallResult {
         check_signal(signal)?;
         self.threads.find_mut(id).ok_or(Stop::Errno(libc::ESRCH))?;
         self.signal_thread(
@@ -208,7 +208,7 @@ impl Kernel {
     }
 
     /// An instruction has raised a signal, which can be neither blocked nor ignored.
-    pub(super) fn fault(&mut self, signal: i32) -> Outcome {
+    pub(super) fn fault(&mut self, signal: i32) -> CallResult {
         if !(1..=SIGNALS as i32).contains(&signal) {
             return fail(libc::EINVAL);
         }
@@ -251,7 +251,7 @@ impl Kernel {
         all.filter(|(id, signal)| *id == current.id || signal.code != SI_TKILL)
     }
 
-    pub(super) fn sigpending(&mut self, set: Out<u64>) -> Outcome {
+    pub(super) fn sigpending(&mut self, set: Out<u64>) -> CallResult {
         let pending = self.pending_signals().fold(0, |all, (_, signal)| all | bit(signal.number));
         self.stores.write(set, pending & self.threads.current().signals.mask);
         Ok(0)
@@ -262,7 +262,7 @@ impl Kernel {
         set: u64,
         info: Out<SignalInfo>,
         timeout_ns: Option<u64>,
-    ) -> Outcome {
+    ) -> CallResult {
         let Some((id, signal)) = self.pending_signals().find(|(_, it)| set & bit(it.number) != 0) else {
             return self.block_for(Blocker::Poll, timeout_ns).and(fail(libc::EAGAIN));
         };
@@ -304,7 +304,7 @@ impl Kernel {
     }
 
     /// The signal that the current thread handles before it continues. The signal may instead end the process.
-    pub(super) fn take_signal(&mut self) -> Outcome<Delivery> {
+    pub(super) fn take_signal(&mut self) -> CallResult<Delivery> {
         let thread = self.threads.current_mut();
         let Some(position) = thread.signals.first_deliverable() else {
             thread.signals.restore_mask();
@@ -332,7 +332,7 @@ impl Kernel {
         Ok(Delivery { handler: action.handler, number, code, sender, value, mask })
     }
 
-    pub(super) fn setitimer(&mut self, call: &Call<'_>) -> Outcome {
+    pub(super) fn setitimer(&mut self, call: &Call<'_>) -> CallResult {
         if call.int(0) != libc::ITIMER_REAL {
             return Err(Stop::unsimulated("setitimer (other than ITIMER_REAL)"));
         }
@@ -386,7 +386,7 @@ impl Kernel {
     }
 }
 
-fn check_signal(signal: i32) -> Outcome<()> {
+fn check_signal(signal: i32) -> CallResult<()> {
     match signal {
         SIGSTOP | libc::SIGTSTP => Err(Stop::unsimulated("kill (with a signal that stops a process)")),
         _ if (0..=SIGNALS as i32).contains(&signal) => Ok(()),

@@ -15,7 +15,7 @@ use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use rcsim_process_api::{LoopStep, Output, SocketError, SocketId, Task, Tuning};
 
-use super::call::{Call, Outcome, Stop, Stores, fail};
+use super::call::{Call, CallResult, Stop, Stores, fail};
 use super::descriptors::{Handle, Object};
 use super::pipes::move_bytes;
 use super::{Kernel, address};
@@ -231,7 +231,7 @@ impl Socket {
         if let Role::Connection(connection) = &self.role { Some(connection) } else { None }
     }
 
-    fn connection_mut(&mut self) -> Outcome<&mut Connection> {
+    fn connection_mut(&mut self) -> CallResult<&mut Connection> {
         if let Role::Connection(connection) = &mut self.role { Ok(connection) } else { fail(libc::ENOTCONN) }
     }
 
@@ -271,7 +271,7 @@ impl Socket {
         length: usize,
         stores: &mut Stores,
         outputs: &mut Vec<Output>,
-    ) -> Outcome {
+    ) -> CallResult {
         let connection = self.connection_mut()?;
         if length == 0 {
             Ok(0)
@@ -293,7 +293,12 @@ impl Socket {
     }
 
     /// Takes as many bytes as fit. `memory` is a further limit, after which the buffer counts as full.
-    pub(super) fn write(&mut self, bytes: &[u8], memory: Option<u64>, outputs: &mut Vec<Output>) -> Outcome {
+    pub(super) fn write(
+        &mut self,
+        bytes: &[u8],
+        memory: Option<u64>,
+        outputs: &mut Vec<Output>,
+    ) -> CallResult {
         let connection = self.connection_mut().or(fail(libc::EPIPE))?;
         if matches!(connection.phase, Phase::Broken | Phase::ShutDown) || connection.has_sent_end {
             return fail(connection.error.take().unwrap_or(libc::EPIPE));
@@ -347,19 +352,19 @@ impl Kernel {
 
 /// The system calls.
 impl Kernel {
-    fn socket_mut(&mut self, handle: Handle) -> Outcome<&mut Socket> {
+    fn socket_mut(&mut self, handle: Handle) -> CallResult<&mut Socket> {
         match &mut self.open_files[handle].object {
             Object::Socket(socket) => Ok(socket),
             _ => fail(libc::ENOTSOCK),
         }
     }
 
-    fn socket_of(&mut self, call: &Call<'_>) -> Outcome<&mut Socket> {
+    fn socket_of(&mut self, call: &Call<'_>) -> CallResult<&mut Socket> {
         self.socket_mut(self.handle(call.int(0))?)
     }
 
     /// Reports the loss of a connection if that is the result of a read or a write.
-    pub(super) fn report_if_lost(&mut self, handle: Handle, outcome: &Outcome) {
+    pub(super) fn report_if_lost(&mut self, handle: Handle, outcome: &CallResult) {
         if matches!(outcome, Ok(0) | Err(Stop::Errno(libc::ECONNRESET | libc::EPIPE | libc::ETIMEDOUT)))
             && let Ok(&mut Connection { id, .. }) = self.socket_mut(handle).and_then(Socket::connection_mut)
         {
@@ -376,7 +381,7 @@ impl Kernel {
         }
     }
 
-    pub(super) fn create_socket(&mut self, call: &Call<'_>) -> Outcome {
+    pub(super) fn create_socket(&mut self, call: &Call<'_>) -> CallResult {
         let family = call.int(0);
         let flags = call.int(1);
         match (family, flags & 0xf, call.int(2)) {
@@ -394,7 +399,7 @@ impl Kernel {
         }
     }
 
-    pub(super) fn connect(&mut self, call: &Call<'_>) -> Outcome {
+    pub(super) fn connect(&mut self, call: &Call<'_>) -> CallResult {
         let handle = self.handle(call.int(0))?;
         let id = SocketId::Opened(self.network.opened);
         let own_ip = self.network.own_ip;
@@ -436,7 +441,7 @@ impl Kernel {
         }
     }
 
-    pub(super) fn shutdown(&mut self, call: &Call<'_>) -> Outcome {
+    pub(super) fn shutdown(&mut self, call: &Call<'_>) -> CallResult {
         match call.int(1) {
             libc::SHUT_RDWR => self.shut_down_both_directions(call),
             libc::SHUT_RD | libc::SHUT_WR => Err(Stop::unsimulated("shutdown (of one direction)")),
@@ -444,7 +449,7 @@ impl Kernel {
         }
     }
 
-    fn shut_down_both_directions(&mut self, call: &Call<'_>) -> Outcome {
+    fn shut_down_both_directions(&mut self, call: &Call<'_>) -> CallResult {
         let connection = self.socket_of(call)?.connection_mut()?;
         if matches!(connection.phase, Phase::Broken | Phase::ShutDown) {
             return fail(libc::ENOTCONN);
@@ -477,17 +482,17 @@ impl Kernel {
         }
     }
 
-    pub(super) fn getsockname(&mut self, call: &Call<'_>) -> Outcome {
+    pub(super) fn getsockname(&mut self, call: &Call<'_>) -> CallResult {
         let local = self.socket_of(call)?.local;
         self.store_address(local, call)
     }
 
-    pub(super) fn getpeername(&mut self, call: &Call<'_>) -> Outcome {
+    pub(super) fn getpeername(&mut self, call: &Call<'_>) -> CallResult {
         let peer = self.socket_of(call)?.connection_mut()?.peer().ok_or(Stop::Errno(libc::ENOTCONN))?;
         self.store_address(peer, call)
     }
 
-    fn store_address(&mut self, address: SocketAddr, call: &Call<'_>) -> Outcome {
+    fn store_address(&mut self, address: SocketAddr, call: &Call<'_>) -> CallResult {
         match self.socket_of(call)?.family {
             libc::AF_UNIX => {
                 address::store_bytes(&(libc::AF_UNIX as u16).to_ne_bytes(), call, &mut self.stores)

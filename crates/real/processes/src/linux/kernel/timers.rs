@@ -2,7 +2,7 @@
 
 use super::Kernel;
 use super::arguments::{Out, Stored};
-use super::call::{Outcome, SECOND_NS, Stop, fail, field, timespec_ns, word};
+use super::call::{CallResult, SECOND_NS, Stop, fail, field, timespec_ns, word};
 use super::descriptors::{Handle, Object, OpenFiles};
 use super::pipes::EventCounter;
 use super::signals::SignalInfo;
@@ -120,7 +120,12 @@ impl Timers {
 }
 
 impl Kernel {
-    pub(super) fn timer_create(&mut self, clock: i32, notification: Notification, id: Out<i32>) -> Outcome {
+    pub(super) fn timer_create(
+        &mut self,
+        clock: i32,
+        notification: Notification,
+        id: Out<i32>,
+    ) -> CallResult {
         let is_wall =
             is_wall_clock(clock).ok_or_else(|| Stop::unsimulated("timer_create (for processor time)"))?;
         if notification.kind != libc::SIGEV_NONE && !(1..=64).contains(&notification.signal) {
@@ -131,7 +136,7 @@ impl Kernel {
         Ok(0)
     }
 
-    pub(super) fn timerfd_create(&mut self, clock: i32, flags: i32) -> Outcome {
+    pub(super) fn timerfd_create(&mut self, clock: i32, flags: i32) -> CallResult {
         let is_wall = is_wall_clock(clock).ok_or(Stop::Errno(libc::EINVAL))?;
         let descriptor =
             self.open_object(Object::EventCounter(EventCounter::of_timer(self.timers.next_id)), flags)?;
@@ -145,7 +150,7 @@ impl Kernel {
         flags: i32,
         new: Option<Setting>,
         old: Out<Setting>,
-    ) -> Outcome {
+    ) -> CallResult {
         let Setting { interval_ns, value_ns } = new.ok_or(Stop::Errno(libc::EINVAL))?;
         self.get_timer(name, old)?;
         let now = self.now();
@@ -163,19 +168,19 @@ impl Kernel {
         Ok(0)
     }
 
-    pub(super) fn get_timer(&mut self, name: TimerName, setting: Out<Setting>) -> Outcome {
+    pub(super) fn get_timer(&mut self, name: TimerName, setting: Out<Setting>) -> CallResult {
         let Timer { due_ns, interval_ns, .. } = self.timers.all[self.find_timer(name)?];
         let value_ns = due_ns.unwrap_or(0).saturating_sub(self.now());
         self.stores.write(setting, Setting { interval_ns, value_ns });
         Ok(0)
     }
 
-    pub(super) fn delete_timer(&mut self, name: TimerName) -> Outcome {
+    pub(super) fn delete_timer(&mut self, name: TimerName) -> CallResult {
         self.timers.all.remove(self.find_timer(name)?);
         Ok(0)
     }
 
-    fn find_timer(&self, name: TimerName) -> Outcome<usize> {
+    fn find_timer(&self, name: TimerName) -> CallResult<usize> {
         let mut timers = self.timers.all.iter();
         let position = match name {
             TimerName::Id(id) => timers.position(|it| {

@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 use libc::*;
 use rcsim_preload::channel::request;
 
-use super::call::{Call, Outcome, SECOND_NS, Stop, fail, field, timeval_ns};
+use super::call::{Call, CallResult, SECOND_NS, Stop, fail, field, timeval_ns};
 use super::descriptors::{Handle, Object};
 use super::machine::USER_ID;
 use super::{Kernel, address};
@@ -60,7 +60,7 @@ struct Peer {
 }
 
 impl Kind {
-    fn of(flags: i32, protocol: i32) -> Outcome<Self> {
+    fn of(flags: i32, protocol: i32) -> CallResult<Self> {
         match flags & !(SOCK_NONBLOCK | SOCK_CLOEXEC) {
             _ if ![0, PF_UNIX].contains(&protocol) => fail(EPROTONOSUPPORT),
             SOCK_STREAM => Ok(Self::Stream),
@@ -102,7 +102,7 @@ impl UnixSocket {
 
 impl Kernel {
     /// `None` for a call that concerns no Unix socket, or that works on any descriptor.
-    pub(super) fn unix_call(&mut self, call: &Call<'_>) -> Option<Outcome> {
+    pub(super) fn unix_call(&mut self, call: &Call<'_>) -> Option<CallResult> {
         let second = call.int(1);
         let third = call.int(2);
         let input = call.inputs[0];
@@ -194,7 +194,7 @@ impl Kernel {
         socket.inbox.files().for_each(|file| self.release(file));
     }
 
-    fn create_socket_pair(&mut self, kind: Kind, flags: i32, address: u64) -> Outcome {
+    fn create_socket_pair(&mut self, kind: Kind, flags: i32, address: u64) -> CallResult {
         self.free_descriptor(self.free_descriptor(0)? + 1)?;
         let one = self.open_object(kind.new_socket(Name::default()), flags)? as i32;
         let other = self.open_object(kind.new_socket(Name::default()), flags)? as i32;
@@ -213,7 +213,7 @@ impl Kernel {
             Some(Peer { handle: Some(peer), name: self.unix(peer).name.clone(), process });
     }
 
-    fn shut_down_unix(&mut self, handle: Handle, how: i32) -> Outcome {
+    fn shut_down_unix(&mut self, handle: Handle, how: i32) -> CallResult {
         if ![SHUT_RD, SHUT_WR, SHUT_RDWR].contains(&how) {
             return fail(EINVAL);
         }
@@ -231,7 +231,7 @@ impl Kernel {
         Ok(0)
     }
 
-    fn set_unix_option(&mut self, handle: Handle, name: i32, value: &[u8]) -> Outcome {
+    fn set_unix_option(&mut self, handle: Handle, name: i32, value: &[u8]) -> CallResult {
         const SMALLEST_BUFFER: i32 = 2304;
         let number = i32::from_ne_bytes(field(value, 0));
         let value = match name {
@@ -246,7 +246,7 @@ impl Kernel {
         Ok(0)
     }
 
-    fn unix_option(&mut self, handle: Handle, name: i32) -> Outcome<Vec<u8>> {
+    fn unix_option(&mut self, handle: Handle, name: i32) -> CallResult<Vec<u8>> {
         let socket = self.unix_mut(handle);
         let stored = socket.options.get(&name).copied().unwrap_or(0);
         let number = match name {

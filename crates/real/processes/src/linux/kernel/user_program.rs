@@ -15,7 +15,7 @@ use rcsim_preload::channel::request;
 use rcsim_process_api::{FilesRead, Launch};
 
 use super::Kernel;
-use super::call::{Call, Outcome, Stop, fail};
+use super::call::{Call, CallResult, Stop, fail};
 use super::descriptors::Object;
 use super::machine::{MEMORY, USER_ID};
 use crate::linux::launcher::Surroundings;
@@ -37,7 +37,7 @@ pub(super) struct UserProgram {
 }
 
 /// Ends the run, because the program did something that only works outside the simulation.
-pub(super) fn refuse<T>(deed: &str) -> Outcome<T> {
+pub(super) fn refuse<T>(deed: &str) -> CallResult<T> {
     Err(Stop::Refused(crate::needs_serve(&format!("the program {deed}, which is not simulated"))))
 }
 
@@ -77,7 +77,7 @@ impl Kernel {
         self.user_program.as_ref().map(|program| program.disk.files_read()).unwrap_or_default()
     }
 
-    pub(super) fn dispatch_for_user_program(&mut self, call: &Call<'_>) -> Outcome {
+    pub(super) fn dispatch_for_user_program(&mut self, call: &Call<'_>) -> CallResult {
         let outcome = (self.unix_call(call))
             .or_else(|| self.further_file_call(call))
             .or_else(|| self.further_descriptor_call(call))
@@ -94,7 +94,7 @@ impl Kernel {
         }
     }
 
-    fn further_descriptor_call(&mut self, call: &Call<'_>) -> Option<Outcome> {
+    fn further_descriptor_call(&mut self, call: &Call<'_>) -> Option<CallResult> {
         let descriptor = call.int(0);
         Some(match call.number {
             SYS_recvfrom => self.receive(call),
@@ -117,7 +117,7 @@ impl Kernel {
         })
     }
 
-    fn further_task_call(&mut self, call: &Call<'_>) -> Option<Outcome> {
+    fn further_task_call(&mut self, call: &Call<'_>) -> Option<CallResult> {
         let first = call.int(0);
         Some(match call.number {
             request::PREPARE_FORK => Ok(0),
@@ -141,7 +141,7 @@ impl Kernel {
         })
     }
 
-    fn constant_call(&mut self, call: &Call<'_>) -> Option<Outcome> {
+    fn constant_call(&mut self, call: &Call<'_>) -> Option<CallResult> {
         match call.number {
             SYS_getresuid | SYS_getresgid => {
                 call.arguments[..3].iter().for_each(|&address| self.stores.put_int(address, USER_ID as i32));

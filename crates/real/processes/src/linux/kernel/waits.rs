@@ -1,7 +1,7 @@
 //! Clocks, sleeps and futexes.
 
 use super::Kernel;
-use super::call::{Blocker, Call, Outcome, SECOND_NS, Stop, fail, field, timespec_ns, word};
+use super::call::{Blocker, Call, CallResult, SECOND_NS, Stop, fail, field, timespec_ns, word};
 
 impl Kernel {
     /// The clocks of processor time show the monotonic time, so that a loop which waits for them ends.
@@ -10,7 +10,7 @@ impl Kernel {
         if is_wall { self.clock.wall_ns as u64 } else { self.now() }
     }
 
-    pub(super) fn clock_gettime(&mut self, clock: i32, address: u64) -> Outcome {
+    pub(super) fn clock_gettime(&mut self, clock: i32, address: u64) -> CallResult {
         // Negative numbers are the clocks of threads and processes.
         if clock > libc::CLOCK_TAI {
             return fail(libc::EINVAL);
@@ -20,32 +20,32 @@ impl Kernel {
         Ok(0)
     }
 
-    pub(super) fn gettimeofday(&mut self, address: u64, zone: u64) -> Outcome {
+    pub(super) fn gettimeofday(&mut self, address: u64, zone: u64) -> CallResult {
         let ns = self.read_clock(libc::CLOCK_REALTIME);
         self.stores.put_words(address, [ns / SECOND_NS, ns % SECOND_NS / 1000]);
         self.stores.put_words(zone, [0]);
         Ok(0)
     }
 
-    pub(super) fn time(&mut self, address: u64) -> Outcome {
+    pub(super) fn time(&mut self, address: u64) -> CallResult {
         let seconds = self.read_clock(libc::CLOCK_REALTIME) / SECOND_NS;
         self.stores.put_words(address, [seconds]);
         Ok(seconds as i64)
     }
 
-    pub(super) fn sleep(&mut self, blocker: Blocker, duration_ns: Option<u64>) -> Outcome {
+    pub(super) fn sleep(&mut self, blocker: Blocker, duration_ns: Option<u64>) -> CallResult {
         self.block_for(blocker, duration_ns).map(|()| 0)
     }
 
     /// Sleeps until a clock that shows `start_ns` now shows `time`.
-    pub(super) fn nanosleep(&mut self, time: &[u8], start_ns: u64) -> Outcome {
+    pub(super) fn nanosleep(&mut self, time: &[u8], start_ns: u64) -> CallResult {
         if (word(time, 0) as i64) < 0 || word(time, 1) >= SECOND_NS {
             return fail(libc::EINVAL);
         }
         self.sleep(Blocker::Sleep, timespec_ns(time).map(|end| end.saturating_sub(start_ns)))
     }
 
-    pub(super) fn clock_nanosleep(&mut self, call: &Call<'_>) -> Outcome {
+    pub(super) fn clock_nanosleep(&mut self, call: &Call<'_>) -> CallResult {
         let start = if call.int(1) & libc::TIMER_ABSTIME == 0 { 0 } else { self.read_clock(call.int(0)) };
         self.nanosleep(call.inputs[0], start)
     }
@@ -61,7 +61,7 @@ impl Kernel {
     }
 
     /// Waiting is never executed again: the scheduler ends it.
-    pub(super) fn futex(&mut self, call: &Call<'_>) -> Outcome {
+    pub(super) fn futex(&mut self, call: &Call<'_>) -> CallResult {
         let slot = self.threads.current().slot;
         let address = call.arguments[0];
         let start = match call.int(1) & !libc::FUTEX_PRIVATE_FLAG {

@@ -11,7 +11,7 @@ use crate::text::arguments::{ReplyResult, integer, syntax_error, word};
 
 /// The reply for one ID.
 #[derive(Clone, Copy)]
-enum Outcome {
+enum DeletionReply {
     NotFound = -1,
     Deleted = 1,
     StillReferenced = 2,
@@ -66,11 +66,11 @@ impl DeleteArguments {
 
     /// The reply if the stream or the group does not exist; the IDs are not even parsed then.
     fn reply_none_found(&self) -> Reply {
-        reply(vec![Outcome::NotFound; self.ids.len()])
+        reply(vec![DeletionReply::NotFound; self.ids.len()])
     }
 }
 
-fn reply(outcomes: Vec<Outcome>) -> Reply {
+fn reply(outcomes: Vec<DeletionReply>) -> Reply {
     Reply::Array(outcomes.into_iter().map(|outcome| Reply::Integer(outcome as i64)).collect())
 }
 
@@ -83,9 +83,9 @@ pub(crate) fn xdelex(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult 
         return Ok(arguments.reply_none_found());
     }
     let outcomes = delete_entries(cx, key, arguments.parse_ids(command)?, |stream, id| match () {
-        () if !stream.release_for_deletion(id, arguments.policy) => Outcome::StillReferenced,
-        () if stream.delete(id) => Outcome::Deleted,
-        () => Outcome::NotFound,
+        () if !stream.release_for_deletion(id, arguments.policy) => DeletionReply::StillReferenced,
+        () if stream.delete(id) => DeletionReply::Deleted,
+        () => DeletionReply::NotFound,
     });
     Ok(reply(outcomes))
 }
@@ -101,14 +101,14 @@ pub(crate) fn xackdel(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult
         return Ok(arguments.reply_none_found());
     }
     let outcomes = delete_entries(cx, key, arguments.parse_ids(command)?, |stream, id| match () {
-        () if !stream.acknowledge(group, id) => Outcome::NotFound,
-        () if !stream.release_for_deletion(id, arguments.policy) => Outcome::StillReferenced,
+        () if !stream.acknowledge(group, id) => DeletionReply::NotFound,
+        () if !stream.release_for_deletion(id, arguments.policy) => DeletionReply::StillReferenced,
         () => {
             stream.delete(id);
-            Outcome::Deleted
+            DeletionReply::Deleted
         }
     });
-    cx.add_dirty(outcomes.iter().filter(|outcome| !matches!(outcome, Outcome::NotFound)).count());
+    cx.add_dirty(outcomes.iter().filter(|outcome| !matches!(outcome, DeletionReply::NotFound)).count());
     Ok(reply(outcomes))
 }
 
@@ -117,8 +117,8 @@ fn delete_entries(
     cx: &mut KeyContext<'_>,
     key: &[u8],
     ids: Vec<EntryId>,
-    delete: impl Fn(&mut StreamValue, EntryId) -> Outcome,
-) -> Vec<Outcome> {
+    delete: impl Fn(&mut StreamValue, EntryId) -> DeletionReply,
+) -> Vec<DeletionReply> {
     let mut outcomes = Vec::new();
     cx.edit(key, |stream: &mut StreamValue| {
         let before = stream.len();

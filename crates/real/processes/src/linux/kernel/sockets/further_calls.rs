@@ -7,14 +7,14 @@ use rcsim_preload::channel::LARGEST_TRANSFER;
 use rcsim_process_api::Output;
 
 use super::{Options, Phase, Role, Socket};
-use crate::linux::kernel::call::{Call, Outcome, Stop, fail};
+use crate::linux::kernel::call::{Call, CallResult, Stop, fail};
 use crate::linux::kernel::descriptors::{Handle, Object};
 use crate::linux::kernel::user_program::refuse;
 use crate::linux::kernel::{Kernel, address};
 
 impl Kernel {
     /// `socket`; `None` for the kinds that servers have too.
-    pub(in crate::linux::kernel) fn create_other_socket(&mut self, call: &Call<'_>) -> Option<Outcome> {
+    pub(in crate::linux::kernel) fn create_other_socket(&mut self, call: &Call<'_>) -> Option<CallResult> {
         let family = call.int(0);
         let flags = call.int(1);
         Some(match (flags & 0xf, call.int(2)) {
@@ -39,7 +39,7 @@ impl Kernel {
     }
 
     /// Refuses a `connect` to a service that cannot be a node.
-    pub(in crate::linux::kernel) fn check_destination(&mut self, call: &Call<'_>) -> Outcome<()> {
+    pub(in crate::linux::kernel) fn check_destination(&mut self, call: &Call<'_>) -> CallResult<()> {
         let socket = self.socket_of(call)?;
         if matches!(socket.role, Role::Datagram) {
             return match address::decode_for(socket.family, call.inputs[0])? {
@@ -51,7 +51,7 @@ impl Kernel {
         Ok(())
     }
 
-    pub(in crate::linux::kernel) fn send(&mut self, call: &Call<'_>) -> Outcome {
+    pub(in crate::linux::kernel) fn send(&mut self, call: &Call<'_>) -> CallResult {
         let descriptor = call.int(0);
         let flags = call.int(3);
         if matches!(self.socket_of(call)?.role, Role::Datagram) {
@@ -66,7 +66,7 @@ impl Kernel {
     }
 
     /// `recvfrom`. The library also uses it for `readv`, so the file need not be a socket.
-    pub(in crate::linux::kernel) fn receive(&mut self, call: &Call<'_>) -> Outcome {
+    pub(in crate::linux::kernel) fn receive(&mut self, call: &Call<'_>) -> CallResult {
         let [_, address, length, _, _, sender_length] = call.arguments;
         let flags = call.int(3);
         let handle = self.handle(call.int(0))?;
@@ -107,8 +107,8 @@ impl Kernel {
         &mut self,
         handle: Handle,
         flags: i32,
-        transfer: &dyn Fn(&mut Self) -> Outcome,
-    ) -> Outcome {
+        transfer: &dyn Fn(&mut Self) -> CallResult,
+    ) -> CallResult {
         let was_nonblocking = self.open_files[handle].is_nonblocking;
         self.open_files[handle].is_nonblocking |= flags & MSG_DONTWAIT != 0;
         let outcome = transfer(self);
@@ -119,7 +119,7 @@ impl Kernel {
         outcome
     }
 
-    pub(in crate::linux::kernel) fn shut_down_one_direction(&mut self, call: &Call<'_>) -> Outcome {
+    pub(in crate::linux::kernel) fn shut_down_one_direction(&mut self, call: &Call<'_>) -> CallResult {
         if ![libc::SHUT_RD, libc::SHUT_WR].contains(&call.int(1)) {
             return fail(libc::EINVAL);
         }

@@ -6,7 +6,7 @@ use rcsim_process_api::{LoopStep, Note, Output, TcpOptions};
 
 use super::{Role, Socket};
 use crate::linux::kernel::Kernel;
-use crate::linux::kernel::call::{Call, Outcome, SECOND_NS, Stop, fail, field, timeval_ns};
+use crate::linux::kernel::call::{Call, CallResult, SECOND_NS, Stop, fail, field, timeval_ns};
 use crate::linux::kernel::descriptors::Handle;
 
 /// The least and the most that SO_SNDBUF can be, in bytes: `SOCK_MIN_SNDBUF`, and twice the default `wmem_max`.
@@ -99,7 +99,7 @@ fn ignored_option(call: &Call<'_>) -> Option<String> {
 
 impl Kernel {
     /// The library predicts that this succeeds, unless `is_plain_option` there says otherwise.
-    pub(in crate::linux::kernel) fn setsockopt(&mut self, call: &Call<'_>) -> Outcome {
+    pub(in crate::linux::kernel) fn setsockopt(&mut self, call: &Call<'_>) -> CallResult {
         let handle = self.handle(call.int(0))?;
         let before = self.socket_of(call)?.options;
         self.set_option(call)?;
@@ -124,7 +124,7 @@ impl Kernel {
         }
     }
 
-    fn set_option(&mut self, call: &Call<'_>) -> Outcome {
+    fn set_option(&mut self, call: &Call<'_>) -> CallResult {
         let Socket { options, role, .. } = self.socket_of(call)?;
         let value = call.inputs[0];
         if value.len() < size_of::<i32>() {
@@ -163,7 +163,7 @@ impl Kernel {
         Ok(0)
     }
 
-    pub(in crate::linux::kernel) fn getsockopt(&mut self, call: &Call<'_>) -> Outcome {
+    pub(in crate::linux::kernel) fn getsockopt(&mut self, call: &Call<'_>) -> CallResult {
         let default_send_buffer = self.network.tuning.send_buffer;
         let socket = self.socket_of(call)?;
         let number = match (call.int(1), call.int(2)) {
@@ -194,7 +194,7 @@ impl Kernel {
         Ok(0)
     }
 
-    fn take_socket_error(&mut self, call: &Call<'_>) -> Outcome<i32> {
+    fn take_socket_error(&mut self, call: &Call<'_>) -> CallResult<i32> {
         let Ok(connection) = self.socket_of(call)?.connection_mut() else { return Ok(0) };
         let id = connection.id;
         let error = connection.error.take();

@@ -6,7 +6,7 @@ use std::net::SocketAddr;
 use rcsim_process_api::{LoopStep, Note, Output, SocketId};
 
 use super::{Connection, Options, Phase, Role, Socket};
-use crate::linux::kernel::call::{Call, Outcome, fail};
+use crate::linux::kernel::call::{Call, CallResult, fail};
 use crate::linux::kernel::descriptors::{Handle, Object};
 use crate::linux::kernel::{Kernel, address};
 
@@ -43,7 +43,7 @@ impl Socket {
 }
 
 impl Kernel {
-    pub(in crate::linux::kernel) fn bind(&mut self, call: &Call<'_>) -> Outcome {
+    pub(in crate::linux::kernel) fn bind(&mut self, call: &Call<'_>) -> CallResult {
         let own_ip = self.network.own_ip;
         let handle = self.handle(call.int(0))?;
         let socket = self.socket_mut(handle)?;
@@ -61,7 +61,7 @@ impl Kernel {
     }
 
     /// Gives a socket an address that no other socket occupies. The port 0 stands for any free port.
-    fn claim_address(&mut self, handle: Handle, wanted: SocketAddr) -> Outcome<SocketAddr> {
+    fn claim_address(&mut self, handle: Handle, wanted: SocketAddr) -> CallResult<SocketAddr> {
         let Object::Socket(socket) = &self.open_files[handle].object else { return fail(libc::ENOTSOCK) };
         let is_free = |address: &SocketAddr| {
             let mut others = self.open_files.others(handle);
@@ -79,7 +79,7 @@ impl Kernel {
         Ok(address)
     }
 
-    pub(in crate::linux::kernel) fn listen(&mut self, call: &Call<'_>) -> Outcome {
+    pub(in crate::linux::kernel) fn listen(&mut self, call: &Call<'_>) -> CallResult {
         let own_ip = self.network.own_ip;
         let handle = self.handle(call.int(0))?;
         let backlog = (call.int(1) as u32).min(self.network.tuning.longest_backlog);
@@ -140,7 +140,7 @@ impl Kernel {
         self.open_files.note_event(listener);
     }
 
-    pub(in crate::linux::kernel) fn accept(&mut self, call: &Call<'_>, flags: i32) -> Outcome {
+    pub(in crate::linux::kernel) fn accept(&mut self, call: &Call<'_>, flags: i32) -> CallResult {
         let listener = self.handle(call.int(0))?;
         if flags & !(libc::SOCK_NONBLOCK | libc::SOCK_CLOEXEC) != 0 {
             return fail(libc::EINVAL);

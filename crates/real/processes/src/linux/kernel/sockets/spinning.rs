@@ -7,7 +7,7 @@ use rcsim_process_api::SocketId;
 
 use super::Socket;
 use crate::linux::kernel::Kernel;
-use crate::linux::kernel::call::{Blocker, Outcome, Stop};
+use crate::linux::kernel::call::{Blocker, CallResult, Stop};
 use crate::linux::kernel::descriptors::Handle;
 
 const FREE_CALLS: u64 = 1000;
@@ -29,8 +29,8 @@ impl Kernel {
     pub(in crate::linux::kernel) fn slow_down_spinning(
         &mut self,
         handle: Handle,
-        outcome: &Outcome,
-    ) -> Outcome<()> {
+        outcome: &CallResult,
+    ) -> CallResult<()> {
         if !self.is_user_program() {
             return Ok(());
         }

@@ -8,7 +8,7 @@ use rcsim_preload::channel::LARGEST_TRANSFER;
 
 use super::{Kind, Name, UnixSocket};
 use crate::linux::kernel::Kernel;
-use crate::linux::kernel::call::{Blocker, Call, Outcome, Stop, fail, field, word};
+use crate::linux::kernel::call::{Blocker, Call, CallResult, Stop, fail, field, word};
 use crate::linux::kernel::descriptors::Handle;
 
 /// A packet takes about this many bytes of a buffer, besides its own.
@@ -162,7 +162,7 @@ impl Kernel {
         handle: Handle,
         bytes: &[u8],
         flags: i32,
-    ) -> Outcome {
+    ) -> CallResult {
         self.send_unix(handle, &Outgoing { bytes, flags, ..Outgoing::default() })
     }
 
@@ -171,7 +171,7 @@ impl Kernel {
         handle: Handle,
         address: u64,
         length: usize,
-    ) -> Outcome {
+    ) -> CallResult {
         if length == 0 {
             return Ok(0);
         }
@@ -179,7 +179,7 @@ impl Kernel {
     }
 
     /// A blocking call returns when all bytes are taken.
-    pub(super) fn send_unix(&mut self, handle: Handle, message: &Outgoing<'_>) -> Outcome {
+    pub(super) fn send_unix(&mut self, handle: Handle, message: &Outgoing<'_>) -> CallResult {
         let earlier = self.threads.current().written;
         let control = if earlier == 0 { message.control } else { &[] };
         let (sent, failure) = match self
@@ -203,7 +203,7 @@ impl Kernel {
         failure
     }
 
-    pub(super) fn receive_unix(&mut self, handle: Handle, wanted: &Incoming) -> Outcome {
+    pub(super) fn receive_unix(&mut self, handle: Handle, wanted: &Incoming) -> CallResult {
         let room = wanted.room();
         let peeks = wanted.flags & MSG_PEEK != 0;
         self.wait_for_packets(handle, wanted)?;
@@ -229,7 +229,7 @@ impl Kernel {
     }
 
     /// Returns when a read has its bytes, or no more will come.
-    fn wait_for_packets(&mut self, handle: Handle, wanted: &Incoming) -> Outcome<()> {
+    fn wait_for_packets(&mut self, handle: Handle, wanted: &Incoming) -> CallResult<()> {
         let socket = self.unix_mut(handle);
         if wanted.flags & (MSG_OOB | MSG_ERRQUEUE) != 0 {
             return fail(EOPNOTSUPP);
@@ -264,7 +264,7 @@ impl Kernel {
     }
 
     /// Blocks, or fails with EAGAIN.
-    fn wait_for_unix(&mut self, handle: Handle, flags: i32, timeout_option: i32) -> Outcome {
+    fn wait_for_unix(&mut self, handle: Handle, flags: i32, timeout_option: i32) -> CallResult {
         if flags & MSG_DONTWAIT == 0 {
             self.block_if_necessary(handle, fail(EAGAIN), timeout_option)
         } else {
@@ -273,7 +273,7 @@ impl Kernel {
     }
 
     /// Returns the number of bytes that fit.
-    fn queue_packet(&mut self, handle: Handle, message: &Outgoing<'_>) -> Outcome<usize> {
+    fn queue_packet(&mut self, handle: Handle, message: &Outgoing<'_>) -> CallResult<usize> {
         let files = self.passed_files(message.control)?;
         let target = self.receiver(handle, message.address)?;
         let socket = self.unix(handle);
@@ -300,7 +300,7 @@ impl Kernel {
         Ok(length)
     }
 
-    fn receiver(&mut self, handle: Handle, address: &[u8]) -> Outcome<Handle> {
+    fn receiver(&mut self, handle: Handle, address: &[u8]) -> CallResult<Handle> {
         let socket = self.unix_mut(handle);
         match (socket.kind, socket.peer.as_ref().map(|peer| peer.handle)) {
             (Kind::Datagram, _) if !address.is_empty() => self.find_unix_socket(Kind::Datagram, address),
@@ -318,7 +318,7 @@ impl Kernel {
     }
 
     /// The files of SCM_RIGHTS.
-    fn passed_files(&self, mut control: &[u8]) -> Outcome<Vec<Handle>> {
+    fn passed_files(&self, mut control: &[u8]) -> CallResult<Vec<Handle>> {
         let mut files = Vec::new();
         while control.len() >= CONTROL_HEADER {
             let length = word(control, 0) as usize;

@@ -7,7 +7,7 @@ use rcsim_process_api::FileError;
 
 use super::Kind;
 use crate::linux::kernel::Kernel;
-use crate::linux::kernel::call::{Outcome, Stop, fail};
+use crate::linux::kernel::call::{CallResult, Stop, fail};
 use crate::linux::kernel::descriptors::Handle;
 use crate::linux::kernel::inodes::Inode;
 use crate::linux::kernel::user_program::refuse;
@@ -48,7 +48,7 @@ pub(super) struct Listener {
 }
 
 impl Name {
-    fn decode(address: &[u8]) -> Outcome<Self> {
+    fn decode(address: &[u8]) -> CallResult<Self> {
         if address.len() > size_of::<sockaddr_un>() {
             return fail(EINVAL);
         }
@@ -80,7 +80,7 @@ impl UnixNames {
 }
 
 impl Kernel {
-    pub(super) fn bind_unix(&mut self, handle: Handle, address: &[u8]) -> Outcome {
+    pub(super) fn bind_unix(&mut self, handle: Handle, address: &[u8]) -> CallResult {
         let name = Name::decode(address)?;
         let binding = match &name {
             _ if self.unix(handle).name != Name::Unnamed => return fail(EINVAL),
@@ -109,7 +109,7 @@ impl Kernel {
         Ok(0)
     }
 
-    pub(super) fn listen_unix(&mut self, handle: Handle, backlog: u32) -> Outcome {
+    pub(super) fn listen_unix(&mut self, handle: Handle, backlog: u32) -> CallResult {
         let process = self.process().id;
         let backlog = backlog.min(self.network.tuning.longest_backlog);
         let socket = self.unix_mut(handle);
@@ -124,7 +124,7 @@ impl Kernel {
         Ok(0)
     }
 
-    pub(super) fn connect_unix(&mut self, handle: Handle, address: &[u8]) -> Outcome {
+    pub(super) fn connect_unix(&mut self, handle: Handle, address: &[u8]) -> CallResult {
         let kind = self.unix(handle).kind;
         let target = self.find_unix_socket(kind, address)?;
         if kind == Kind::Datagram {
@@ -155,7 +155,7 @@ impl Kernel {
     }
 
     /// Returns the new descriptor, and the name of its peer.
-    pub(super) fn accept_unix(&mut self, handle: Handle, flags: i32) -> Outcome<(i64, Name)> {
+    pub(super) fn accept_unix(&mut self, handle: Handle, flags: i32) -> CallResult<(i64, Name)> {
         let descriptor = self.free_descriptor(0)?;
         let socket = self.unix_mut(handle);
         let has_known_flags = flags & !(SOCK_NONBLOCK | SOCK_CLOEXEC) == 0;
@@ -172,7 +172,7 @@ impl Kernel {
         Ok((self.install(descriptor, accepted, flags), name))
     }
 
-    pub(super) fn find_unix_socket(&mut self, kind: Kind, address: &[u8]) -> Outcome<Handle> {
+    pub(super) fn find_unix_socket(&mut self, kind: Kind, address: &[u8]) -> CallResult<Handle> {
         let binding = match Name::decode(address)? {
             Name::Unnamed => return fail(EINVAL),
             Name::Abstract(name) => Binding::Abstract(kind, name),
@@ -189,7 +189,7 @@ impl Kernel {
         if self.unix(found).kind == kind { Ok(found) } else { fail(EPROTOTYPE) }
     }
 
-    fn miss_service(&mut self, path: &str) -> Outcome<()> {
+    fn miss_service(&mut self, path: &str) -> CallResult<()> {
         // Without a real socket, Linux gives the same error.
         if OPTIONAL_SERVICES.iter().any(|known| path.starts_with(known))
             || !std::path::Path::new(path).exists()

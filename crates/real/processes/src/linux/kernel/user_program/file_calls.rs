@@ -8,7 +8,7 @@ use rcsim_process_api::{FileAnswer, FileRequest};
 
 use super::record_locks::LockRequest;
 use crate::linux::kernel::Kernel;
-use crate::linux::kernel::call::{Blocker, Call, Outcome, Stop, fail, word};
+use crate::linux::kernel::call::{Blocker, Call, CallResult, Stop, fail, word};
 use crate::linux::kernel::descriptors::Object;
 use crate::linux::system::page_size;
 
@@ -34,7 +34,7 @@ struct Transfer {
 }
 
 impl Kernel {
-    pub(super) fn further_file_call(&mut self, call: &Call<'_>) -> Option<Outcome> {
+    pub(super) fn further_file_call(&mut self, call: &Call<'_>) -> Option<CallResult> {
         let [first, second, third, fourth, _, sixth] = call.arguments;
         Some(match call.number {
             SYS_fcntl => self.lock_records(&LockRequest::of(call)?),
@@ -62,7 +62,7 @@ impl Kernel {
     }
 
     /// Returns the number of the window that the library then maps.
-    fn map_shared(&mut self, &Mapping { descriptor, offset, length, writes }: &Mapping) -> Outcome {
+    fn map_shared(&mut self, &Mapping { descriptor, offset, length, writes }: &Mapping) -> CallResult {
         let open = &self.open_files[self.handle(descriptor)?];
         let file = match &open.object {
             _ if length == 0 || !offset.is_multiple_of(page_size()) => return fail(EINVAL),
@@ -86,7 +86,7 @@ impl Kernel {
     }
 
     /// Sends as much as fits, and waits only if nothing does.
-    fn send_file(&mut self, transfer: &Transfer) -> Outcome {
+    fn send_file(&mut self, transfer: &Transfer) -> CallResult {
         let to = self.handle(transfer.to)?;
         let from = self.handle(transfer.from)?;
         if !self.open_files[from].is_readable() || !self.open_files[to].is_writable() {

@@ -1,13 +1,13 @@
 //! Links and file attributes, which only the disk of a user's program has.
 
 use crate::linux::kernel::Kernel;
-use crate::linux::kernel::call::{Call, Outcome, SECOND_NS, Stop, fail, word};
+use crate::linux::kernel::call::{Call, CallResult, SECOND_NS, Stop, fail, word};
 use crate::linux::kernel::files::{Status, store_status};
 use crate::linux::overlay::File;
 use crate::linux::processor::abi::*;
 
 impl Kernel {
-    pub(super) fn link_call(&mut self, call: &Call<'_>) -> Option<Outcome> {
+    pub(super) fn link_call(&mut self, call: &Call<'_>) -> Option<CallResult> {
         let [_, second, third, fourth, ..] = call.arguments;
         let [path, _] = call.inputs;
         let directory = call.int(0);
@@ -46,7 +46,7 @@ impl Kernel {
         Some((path, target.clone()))
     }
 
-    fn read_link(&mut self, directory: i32, path: &[u8], address: u64, room: u64) -> Outcome {
+    fn read_link(&mut self, directory: i32, path: &[u8], address: u64, room: u64) -> CallResult {
         let Some((_, target)) = self.find_link(directory, path) else {
             return self.stat(directory, path, 0).and(fail(EINVAL));
         };
@@ -55,20 +55,20 @@ impl Kernel {
         Ok(length as i64)
     }
 
-    fn stat_link(&mut self, directory: i32, path: &[u8], address: u64) -> Option<Outcome> {
+    fn stat_link(&mut self, directory: i32, path: &[u8], address: u64) -> Option<CallResult> {
         let (path, target) = self.find_link(directory, path)?;
         let inode = self.inode_at(&path, Some(0o777));
         let status = Status { file_type: S_IFLNK, length: target.len() as u64 };
         Some(store_status(status, self.inodes.attributes(inode), address, &mut self.stores))
     }
 
-    fn create_symbolic_link(&mut self, directory: i32, [target, path]: [&[u8]; 2]) -> Outcome {
+    fn create_symbolic_link(&mut self, directory: i32, [target, path]: [&[u8]; 2]) -> CallResult {
         let target = String::from_utf8_lossy(target).into_owned();
         let path = self.path_of_name(directory, path)?;
         self.disk().create(&path, File::Link(target)).map(|_| 0).map_err(Stop::from)
     }
 
-    fn create_hard_link(&mut self, directories: [i32; 2], [from, to]: [&[u8]; 2]) -> Outcome {
+    fn create_hard_link(&mut self, directories: [i32; 2], [from, to]: [&[u8]; 2]) -> CallResult {
         let from = self.path_of_name(directories[0], from)?;
         let to = self.path_of_name(directories[1], to)?;
         self.disk().link(&from, &to)?;
@@ -82,7 +82,7 @@ impl Kernel {
         directory: i32,
         path: &[u8],
         wanted: i32,
-    ) -> Outcome {
+    ) -> CallResult {
         self.stat(directory, path, 0)?;
         let path = self.path(directory, path)?;
         let inode = self.inode_at(&path, None);
@@ -90,7 +90,7 @@ impl Kernel {
         if wanted & X_OK == 0 || is_executable { Ok(0) } else { fail(EACCES) }
     }
 
-    fn set_times(&mut self, directory: i32, [path, times]: [&[u8]; 2], flags: i32) -> Outcome {
+    fn set_times(&mut self, directory: i32, [path, times]: [&[u8]; 2], flags: i32) -> CallResult {
         let inode = if path.is_empty() {
             self.disk_file(self.handle(directory)?)?.inode
         } else if let Some((link, _)) = self.find_link(directory, path)

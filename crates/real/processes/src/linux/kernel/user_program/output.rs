@@ -3,7 +3,7 @@
 use rcsim_process_api::{BinaryError, Exit, OutputWatcher, Written};
 
 use crate::linux::kernel::Kernel;
-use crate::linux::kernel::call::{Outcome, Stop};
+use crate::linux::kernel::call::{CallResult, Stop};
 
 const MOST_MIB: usize = 64;
 /// A line, or a write of a part of one, takes more memory in a report than its text.
@@ -34,15 +34,15 @@ impl Kernel {
         }
     }
 
-    pub(in crate::linux::kernel) fn count_output(&mut self, bytes: &[u8]) -> Outcome<()> {
+    pub(in crate::linux::kernel) fn count_output(&mut self, bytes: &[u8]) -> CallResult<()> {
         self.count(Written::Output(bytes))
     }
 
-    pub(super) fn count_report(&mut self, bytes: &[u8]) -> Outcome<()> {
+    pub(super) fn count_report(&mut self, bytes: &[u8]) -> CallResult<()> {
         self.count(Written::Report(bytes))
     }
 
-    fn count(&mut self, written: Written<'_>) -> Outcome<()> {
+    fn count(&mut self, written: Written<'_>) -> CallResult<()> {
         let bytes = written.bytes();
         let Some(printed) = self.user_program.as_mut().map(|program| &mut program.printed) else {
             return Ok(());

@@ -6,7 +6,7 @@ use libc::*;
 use rcsim_process_api::FileRequest;
 
 use crate::linux::kernel::Kernel;
-use crate::linux::kernel::call::{Blocker, Call, Outcome, Stop, fail, field, word};
+use crate::linux::kernel::call::{Blocker, Call, CallResult, Stop, fail, field, word};
 use crate::linux::kernel::descriptors::Handle;
 use crate::linux::kernel::inodes::Inode;
 
@@ -122,7 +122,7 @@ impl RecordLocks {
 }
 
 impl Kernel {
-    pub(super) fn lock_records(&mut self, request: &LockRequest) -> Outcome {
+    pub(super) fn lock_records(&mut self, request: &LockRequest) -> CallResult {
         let wanted = self.wanted_lock(request)?;
         let thread = self.threads.current().id;
         let locks = self.current_locks();
@@ -178,7 +178,7 @@ impl Kernel {
     }
 
     /// `None` for a file that is not on the disk, such as the standard output. Its locks exclude nobody.
-    fn wanted_lock(&mut self, request: &LockRequest) -> Outcome<Option<Lock>> {
+    fn wanted_lock(&mut self, request: &LockRequest) -> CallResult<Option<Lock>> {
         let handle = self.handle(request.descriptor)?;
         let Ok((file, inode, offset)) = self.disk_file(handle).map(|it| (it.id, it.inode, it.offset)) else {
             return Ok(None);

@@ -8,7 +8,7 @@ use std::ffi::OsString;
 use rcsim_process_api::Note;
 
 use crate::linux::kernel::Kernel;
-use crate::linux::kernel::call::Outcome;
+use crate::linux::kernel::call::CallResult;
 use crate::linux::kernel::exec::Command;
 use crate::linux::launcher::Surroundings;
 use crate::linux::overlay::File;
@@ -50,7 +50,7 @@ impl Kernel {
         command.variables.push((prefix + &options).into_bytes());
     }
 
-    pub(in crate::linux::kernel) fn write_report(&mut self, bytes: &[u8]) -> Outcome {
+    pub(in crate::linux::kernel) fn write_report(&mut self, bytes: &[u8]) -> CallResult {
         self.count_report(bytes)?;
         self.note(Note::TestReport(bytes.to_vec()));
         Ok(bytes.len() as i64)
