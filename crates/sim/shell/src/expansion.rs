@@ -9,7 +9,10 @@ use crate::interpreter::{Flow, Interpreter, Running};
 use crate::machine::Dialect;
 use crate::parameter::Expanded;
 use crate::pattern::Pattern;
-use crate::syntax::{Assigned, CommandKind, List, Piece, Redirection, RedirectionTarget, ShellCommand, Word};
+use crate::syntax::{
+    Assigned, Assignment, CommandKind, List, Parameter, Piece, Redirection, RedirectionTarget, ShellCommand,
+    Word,
+};
 
 /// A part of an expanded word.
 pub(crate) enum Segment {
@@ -21,6 +24,13 @@ pub(crate) enum Segment {
     Loose(String),
     /// The gap between the elements of `$@`.
     Gap,
+}
+
+impl Segment {
+    /// The result of an expansion, which is split and used as a pattern only outside of quotes.
+    fn expanded(text: String, is_quoted: bool) -> Segment {
+        if is_quoted { Segment::Quoted(text) } else { Segment::Loose(text) }
+    }
 }
 
 /// A field before patterns become file names.
@@ -259,17 +269,16 @@ impl Interpreter {
         is_split: bool,
         segments: &'a mut Vec<Segment>,
     ) -> Running<'a, ()> {
-        let segment = |text, quoted: bool| if quoted { Segment::Quoted(text) } else { Segment::Loose(text) };
         match piece {
             Piece::Text(..) => unreachable!("text is not substituted"),
             Piece::Arithmetic(word, quoted) => Box::pin(async move {
-                segments.push(segment(self.calculate(word).await?.to_string(), *quoted));
+                segments.push(Segment::expanded(self.calculate(word).await?.to_string(), *quoted));
                 Ok(())
             }),
             Piece::Command(list, quoted) => Box::pin(async move {
                 let mut text = self.output_of(list).await?;
                 text.truncate(text.trim_end_matches('\n').len());
-                segments.push(segment(text, *quoted));
+                segments.push(Segment::expanded(text, *quoted));
                 Ok(())
             }),
             Piece::Process(list) => Box::pin(async move {
@@ -280,69 +289,80 @@ impl Interpreter {
                 self.pipes.push(text.into());
                 Ok(())
             }),
-            Piece::Assignment(assignment) => Box::pin(async move {
-                let name = &assignment.name;
-                segments.push(Segment::Quoted(match &assignment.value {
-                    _ if assignment.index.is_some() => {
-                        return Err(self.refuse("declaring an element of an array"));
-                    }
-                    Assigned::Array(_) => name.clone(),
-                    Assigned::Text(word)
-                        if self.dialect == Dialect::Bash
-                            && self.expand_braces(word)?.is_some_and(|it| it.len() > 1) =>
-                    {
-                        return Err(
-                            self.refuse(format_args!("a brace expansion in the declaration of {name}"))
-                        );
-                    }
-                    Assigned::Text(word) => format!(
-                        "{name}{}={}",
-                        if assignment.appends { "+" } else { "" },
-                        self.text(word).await?
-                    ),
-                }));
-                Ok(())
-            }),
+            Piece::Assignment(assignment) => Box::pin(self.substitute_assignment(assignment, segments)),
             Piece::Parameter(parameter, quoted) => {
-                Box::pin(async move {
-                    match self.parameter(parameter).await? {
-                        Expanded::One(text) => segments.push(segment(text, *quoted)),
-                        Expanded::All(values) if parameter.is_joined() && (*quoted || !is_split) => {
-                            segments.push(segment(values.join(&self.joiner()), *quoted));
-                        }
-                        Expanded::All(values) => {
-                            // The shells disagree about whether such an element is a field.
-                            let has_own_separators = || {
-                                self.variables
-                                    .text("IFS")
-                                    .is_some_and(|it| !it.trim_matches([' ', '\t', '\n']).is_empty())
-                            };
-                            if is_split
-                                && !*quoted
-                                && values.iter().any(String::is_empty)
-                                && has_own_separators()
-                            {
-                                return Err(
-                                    self.refuse("splitting a list with empty elements at a changed IFS")
-                                );
-                            }
-                            for (index, value) in values.into_iter().enumerate() {
-                                segments.extend((index > 0).then_some(Segment::Gap));
-                                segments.push(segment(value, *quoted));
-                            }
-                        }
-                        Expanded::Word(word) => {
-                            segments.extend(quoted.then(|| Segment::Quoted(String::new())));
-                            let inner = self.segments(&word.pieces, is_split).await?;
-                            segments.extend(inner.into_iter().map(|it| {
-                                if let Segment::Bare(text) = it { Segment::Loose(text) } else { it }
-                            }));
-                        }
-                    }
-                    Ok(())
-                })
+                Box::pin(self.substitute_parameter(parameter, *quoted, is_split, segments))
             }
         }
+    }
+
+    /// Expands an argument such as `NAME=value` of a command that declares variables.
+    async fn substitute_assignment(
+        &mut self,
+        assignment: &Assignment,
+        segments: &mut Vec<Segment>,
+    ) -> Result<(), Flow> {
+        if assignment.index.is_some() {
+            return Err(self.refuse("declaring an element of an array"));
+        }
+        let name = &assignment.name;
+        let text = match &assignment.value {
+            Assigned::Array(_) => name.clone(),
+            Assigned::Text(word) => {
+                if self.dialect == Dialect::Bash && self.expand_braces(word)?.is_some_and(|it| it.len() > 1) {
+                    return Err(self.refuse(format_args!("a brace expansion in the declaration of {name}")));
+                }
+                let operator = if assignment.appends { "+=" } else { "=" };
+                let value = self.text(word).await?;
+                format!("{name}{operator}{value}")
+            }
+        };
+        segments.push(Segment::Quoted(text));
+        Ok(())
+    }
+
+    async fn substitute_parameter(
+        &mut self,
+        parameter: &Parameter,
+        is_quoted: bool,
+        is_split: bool,
+        segments: &mut Vec<Segment>,
+    ) -> Result<(), Flow> {
+        match self.parameter(parameter).await? {
+            Expanded::One(text) => segments.push(Segment::expanded(text, is_quoted)),
+            Expanded::All(values) if parameter.is_joined() && (is_quoted || !is_split) => {
+                segments.push(Segment::expanded(values.join(&self.joiner()), is_quoted));
+            }
+            Expanded::All(values) => {
+                // The shells disagree about whether such an element is a field.
+                let has_own_separators = || {
+                    self.variables
+                        .text("IFS")
+                        .is_some_and(|it| !it.trim_matches([' ', '\t', '\n']).is_empty())
+                };
+                if is_split && !is_quoted && values.iter().any(String::is_empty) && has_own_separators() {
+                    return Err(self.refuse("splitting a list with empty elements at a changed IFS"));
+                }
+                for (index, value) in values.into_iter().enumerate() {
+                    if index > 0 {
+                        segments.push(Segment::Gap);
+                    }
+                    segments.push(Segment::expanded(value, is_quoted));
+                }
+            }
+            Expanded::Word(word) => {
+                if is_quoted {
+                    segments.push(Segment::Quoted(String::new()));
+                }
+                let inner = self.segments(&word.pieces, is_split).await?;
+                segments.extend(
+                    inner
+                        .into_iter()
+                        .map(|it| if let Segment::Bare(text) = it { Segment::Loose(text) } else { it }),
+                );
+            }
+        }
+        Ok(())
     }
 
     /// The output of the commands of a `$(…)`.

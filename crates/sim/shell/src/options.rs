@@ -35,6 +35,26 @@ struct KnownOption {
     long_names: &'static str,
 }
 
+impl KnownOption {
+    /// The options of a table entry that this shell has.
+    fn all(entry: &CommandEntry, shell: &Interpreter) -> impl Iterator<Item = KnownOption> {
+        let items = entry.options.split(' ');
+        let usable = items.filter(|item| !(item.starts_with('!') && shell.has_busybox()));
+        let options =
+            usable.map(|item| item.trim_start_matches('!')).filter(|item| !item.starts_with(['+', '#']));
+        options.filter_map(|item| {
+            let letter = item.chars().next()?;
+            Some(KnownOption { letter, has_value: item[1..].starts_with(':'), long_names: item })
+        })
+    }
+
+    fn with_long_name(name: &str, entry: &CommandEntry, shell: &Interpreter) -> Option<KnownOption> {
+        let has_name = |option: &KnownOption| option.long_names.split('=').skip(1).any(|known| known == name);
+        // BusyBox has long names only for some options, depending on its build.
+        KnownOption::all(entry, shell).find(has_name).filter(|it| it.letter == '_' || !shell.has_busybox())
+    }
+}
+
 impl Options {
     pub(crate) fn parse(
         entry: &CommandEntry,
@@ -47,19 +67,6 @@ impl Options {
             return Ok(options);
         }
         let items = || entry.options.split(' ');
-        let known = || {
-            let usable = items().filter(|item| !(item.starts_with('!') && shell.has_busybox()));
-            usable
-                .map(|item| item.trim_start_matches('!'))
-                .filter(|item| !item.starts_with(['+', '#']))
-                .filter_map(|item| {
-                    Some(KnownOption {
-                        letter: item.chars().next()?,
-                        has_value: item[1..].starts_with(':'),
-                        long_names: item,
-                    })
-                })
-        };
         let refuse = |option: &str| {
             let owner = if shell.has_busybox() { " in BusyBox" } else { "" };
             shell.refuse(format_args!("the option {option} of {}{owner}", entry.name))
@@ -87,24 +94,18 @@ impl Options {
             } else if let Some(long) = word.strip_prefix("--") {
                 let (name, attached) =
                     long.split_once('=').map_or((long, None), |(name, value)| (name, Some(value)));
-                // BusyBox has long names only for some options, depending on its build.
-                let option = known()
-                    .find(|it| it.long_names.split('=').skip(1).any(|known| known == name))
-                    .filter(|it| {
-                        (it.has_value || attached.is_none()) && (it.letter == '_' || !shell.has_busybox())
-                    })
+                let option = KnownOption::with_long_name(name, entry, shell)
+                    .filter(|it| it.has_value || attached.is_none())
                     .ok_or_else(|| refuse(word))?;
-                options.given.push((
-                    option.letter,
-                    if option.has_value { value_of(attached)? } else { String::new() },
-                ));
+                let value = if option.has_value { value_of(attached)? } else { String::new() };
+                options.given.push((option.letter, value));
             } else {
                 for (index, letter) in word.char_indices().skip(1) {
-                    let option = known().find(|it| it.letter == letter && letter != '_');
+                    let option =
+                        KnownOption::all(entry, shell).find(|it| it.letter == letter && letter != '_');
                     if option.ok_or_else(|| refuse(&format!("-{letter}")))?.has_value {
-                        options
-                            .given
-                            .push((letter, value_of(Some(&word[index + 1..]).filter(|it| !it.is_empty()))?));
+                        let attached = Some(&word[index + 1..]).filter(|it| !it.is_empty());
+                        options.given.push((letter, value_of(attached)?));
                         break;
                     }
                     options.given.push((letter, String::new()));

@@ -29,22 +29,10 @@ pub(super) fn is_running() -> bool {
 /// # Safety
 /// The arguments must be valid for the call.
 pub(super) unsafe fn call(number: i64, arguments: [u64; 6], interruption: Interruption) -> i64 {
-    const MSG_PEEK: u64 = 2;
-    const MSG_DONTWAIT: u64 = 0x40;
-    const MSG_WAITALL: u64 = 0x100;
     let [descriptor, second, third, fourth, fifth, _] = arguments;
     // SAFETY: the caller vouches for the arguments, and each simpler call gets a part of the same memory.
     unsafe {
         let forward = |number, arguments| forward::call(number, arguments, interruption);
-        let receive = |vectors: &[u64; 6], flags: u64| {
-            for_each_vector(vectors, &|address, length, done| {
-                let flags = if done > 0 && flags & MSG_WAITALL == 0 { flags | MSG_DONTWAIT } else { flags };
-                match done {
-                    1.. if flags & MSG_PEEK != 0 => 0,
-                    _ => forward(linux::RECVFROM, pad([descriptor, address, length, flags])),
-                }
-            })
-        };
         let message = second as *mut Message;
         if let Some(result) = unix_messages::call(number, arguments, interruption) {
             return result;
@@ -84,7 +72,7 @@ pub(super) unsafe fn call(number: i64, arguments: [u64; 6], interruption: Interr
             // These two have shortcuts.
             linux::SENDTO if (fourth, fifth) == (0, 0) => forward(linux::WRITE, arguments),
             linux::RECVFROM if (fourth, fifth) == (0, 0) => forward(linux::READ, arguments),
-            linux::READV => receive(&arguments, 0),
+            linux::READV => receive_into_vectors(&arguments, 0, interruption),
             linux::PREADV | linux::PWRITEV => for_each_vector(&arguments, &|address, length, done| {
                 let number = if number == linux::PREADV { linux::PREAD } else { linux::PWRITE };
                 forward(number, pad([descriptor, address, length, fourth + done]))
@@ -94,10 +82,34 @@ pub(super) unsafe fn call(number: i64, arguments: [u64; 6], interruption: Interr
             }
             linux::RECVMSG => {
                 ((*message).name_length, (*message).control_length, (*message).flags) = (0, 0, 0);
-                receive(&pad([descriptor, (*message).vectors, (*message).vector_count]), third)
+                let vectors = pad([descriptor, (*message).vectors, (*message).vector_count]);
+                receive_into_vectors(&vectors, third, interruption)
             }
             _ => forward(number, arguments),
         }
+    }
+}
+
+/// Fills the buffers of a `readv` or `recvmsg` with one `recvfrom` each. `vectors` has the arguments of a `readv`.
+///
+/// # Safety
+/// The vectors, and the buffers that they describe, must be valid.
+unsafe fn receive_into_vectors(vectors: &[u64; 6], flags: u64, interruption: Interruption) -> i64 {
+    const MSG_PEEK: u64 = 2;
+    const MSG_DONTWAIT: u64 = 0x40;
+    const MSG_WAITALL: u64 = 0x100;
+    let descriptor = vectors[0];
+    // SAFETY: the caller vouches for the vectors, and each call gets one of their buffers.
+    unsafe {
+        for_each_vector(vectors, &|address, length, done| {
+            // Once some bytes have arrived, the whole call may wait for more only with MSG_WAITALL.
+            let flags = if done > 0 && flags & MSG_WAITALL == 0 { flags | MSG_DONTWAIT } else { flags };
+            match done {
+                // A second peek would return the same bytes again.
+                1.. if flags & MSG_PEEK != 0 => 0,
+                _ => forward::call(linux::RECVFROM, pad([descriptor, address, length, flags]), interruption),
+            }
+        })
     }
 }
 

@@ -15,8 +15,9 @@ use rcsim_protocol::key_hash::KeyHash;
 use rcsim_protocol::{Gather, SharedSort, Slot, key_slot};
 
 use super::follow::{Missing, Symptom};
-use super::history::own_slots;
+use super::history::{History, own_slots};
 use super::hosts::Position;
+use super::receipts::Receipts;
 use super::trail::{self, Trail};
 use super::{Server, WriteLedger, explained, open_towards_loaded, owner};
 
@@ -227,32 +228,10 @@ impl WriteLedger {
                     }
                     _ => owner,
                 };
-                let seen = Sighting { state: state_at(place), clock_ms: world.key_clock_ms(place), place };
-                let present = history.find(seen, || past.serves_since(slot, place));
-                let symptom = if seen.state.is_some() { Symptom::OtherValue } else { Symptom::NoKey };
                 let look =
                     looks.entry(place).or_insert_with(|| Arc::new(trail::Sighting::of(place, past, world)));
-                history.mark_all_but_path_to(present, look, |version| {
-                    let connection = version.connection?;
-                    let mut trail = version.trail();
-                    if let Some(wait) =
-                        receipts.wait_after(connection, version.earlier_replies, version.at_ns)
-                    {
-                        (trail.is_on_all_replicas, trail.is_unconfirmed) =
-                            (wait.is_on_all_replicas, wait.replicas == 0);
-                    }
-                    // A state does not tell which writes it contains.
-                    let is_at = &|place| world.node(place).map(|_| state_at(place).is_some());
-                    let write =
-                        Missing { trail, key: None, slot, home: place, symptom, ends_ns: None, is_at };
-                    let (fate, remedies) = explained(write, past, world);
-                    Some(MissingWrite::new(
-                        &version.recorded(*database, key),
-                        connection,
-                        (place, world.now_ns()),
-                        (fate.cause, remedies),
-                    ))
-                });
+                Comparison { database: *database, key, place, past, receipts, world }
+                    .mark_missing(history, look);
             }
         }
     }
@@ -317,6 +296,41 @@ impl RealWrites {
     }
 }
 
+/// The comparison of one key with the node at which a client would read it.
+struct Comparison<'a> {
+    database: u32,
+    key: &'a Arc<[u8]>,
+    place: Place,
+    past: &'a History,
+    receipts: &'a Receipts,
+    world: &'a dyn WorldView,
+}
+
+impl Comparison<'_> {
+    /// Marks the writes that did not lead to the key's present state, and finds the cause for those of real clients.
+    fn mark_missing(self, history: &mut KeyHistory, look: &Arc<trail::Sighting>) {
+        let Comparison { database, key, place, past, receipts, world } = self;
+        let slot = history.slot;
+        let state_at = |place| world.key_state(place, database, key);
+        let seen = Sighting { state: state_at(place), clock_ms: world.key_clock_ms(place), place };
+        let present = history.find(seen, || past.serves_since(slot, place));
+        let symptom = if seen.state.is_some() { Symptom::OtherValue } else { Symptom::NoKey };
+        history.mark_all_but_path_to(present, look, |version| {
+            let connection = version.connection?;
+            let mut trail = version.trail();
+            if let Some(wait) = receipts.wait_after(connection, version.earlier_replies, version.at_ns) {
+                trail.is_on_all_replicas = wait.is_on_all_replicas;
+                trail.is_unconfirmed = wait.replicas == 0;
+            }
+            // A state does not tell which writes it contains.
+            let is_at = &|place| world.node(place).map(|_| state_at(place).is_some());
+            let write = Missing { trail, key: None, slot, home: place, symptom, ends_ns: None, is_at };
+            let (fate, remedies) = explained(write, past, world);
+            let recorded = version.recorded(database, key);
+            Some(MissingWrite::new(&recorded, connection, (place, world.now_ns()), (fate.cause, remedies)))
+        });
+    }
+}
 impl KeyHistory {
     /// The index of the write that left this state; `None` for the state before all writes. `serves_since_ns` gives the
     /// time since which the node has served the slot.

@@ -114,10 +114,8 @@ fn load_after_header(
 ) -> Result<Loaded, RdbError> {
     let Loader { skip_expired_before_ms, server, has_databases } = loader;
     let mut aux = AuxReader::default();
-    let mut keys = BTreeSet::new();
+    let mut keys = LoadedKeys::default();
     let mut functions = Functions::default();
-    let mut records = Vec::new();
-    let mut expired = Vec::new();
     let mut imports = Vec::new();
     let mut database = DatabaseId::FIRST;
     let mut expires_at_ms = None;
@@ -155,28 +153,41 @@ fn load_after_header(
                 let key = reader.string()?;
                 let value = read_value(&mut reader, kind, server)?;
                 // Redis uses the expiry time -1 for "no TTL".
-                let record = LoadedKey {
-                    database,
-                    key,
-                    value,
-                    expires_at_ms: expires_at_ms.take().filter(|at| *at != -1),
-                };
-                // Redis once wrote collections without elements, and drops them when it reads one.
-                if record.value.is_empty_collection() {
-                    continue;
-                }
-                if record.expires_at_ms.is_some_and(|at| skip_expired_before_ms.is_some_and(|now| at < now)) {
-                    expired.push((database, record.key));
-                } else if !keys.insert((database, record.key.clone())) {
-                    return Err(reader.fault(RdbFault::DuplicateKey(record.key.to_vec())));
-                } else {
-                    records.push(record);
-                }
+                let expires_at_ms = expires_at_ms.take().filter(|at| *at != -1);
+                let record = LoadedKey { database, key, value, expires_at_ms };
+                keys.add(record, skip_expired_before_ms).map_err(|fault| reader.fault(fault))?;
             }
         }
     }
     verify_checksum(&mut reader, bytes, version)?;
+    let LoadedKeys { records, expired, .. } = keys;
     Ok(Loaded { aux: Aux { imports, ..aux.finish() }, functions, records, expired, length: reader.at() })
+}
+
+/// The keys that have been read from a file so far.
+#[derive(Default)]
+struct LoadedKeys {
+    records: Vec<LoadedKey>,
+    /// The names of `records`, to find a duplicate.
+    names: BTreeSet<(DatabaseId, Bytes)>,
+    expired: Vec<(DatabaseId, Bytes)>,
+}
+
+impl LoadedKeys {
+    fn add(&mut self, record: LoadedKey, skip_expired_before_ms: Option<i64>) -> Result<(), RdbFault> {
+        // Redis once wrote collections without elements, and drops them when it reads one.
+        if record.value.is_empty_collection() {
+            return Ok(());
+        }
+        if record.expires_at_ms.is_some_and(|at| skip_expired_before_ms.is_some_and(|now| at < now)) {
+            self.expired.push((record.database, record.key));
+        } else if self.names.insert((record.database, record.key.clone())) {
+            self.records.push(record);
+        } else {
+            return Err(RdbFault::DuplicateKey(record.key.to_vec()));
+        }
+        Ok(())
+    }
 }
 
 fn read_import(reader: &mut RdbReader<'_>) -> Result<SlotImport, RdbError> {

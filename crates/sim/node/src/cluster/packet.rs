@@ -161,10 +161,31 @@ impl Cluster {
             self.process_pong(node, cx);
         }
         let Some(sender) = sender else { return };
+        if !self.follow_role_of_sender(sender, header, host, cx) {
+            return;
+        }
+        self.learn_slots(sender, header, was_replica, host, cx);
+        self.resolve_epoch_collision(sender, header, cx);
+        // Gossip and extensions are credited to the link's node, even if that is a handshake record for an already
+        // known node (DV-9).
+        let speaker = self.links.get(link).and_then(|link| link.node);
+        let speaker = speaker.filter(|speaker| self.view.knows(*speaker)).unwrap_or(sender);
+        self.process_heartbeat_body(speaker, heartbeat, host.data(), cx);
+    }
+
+    /// Records the role that a heartbeat announces, and adapts my own replication if the sender has a new master. Returns
+    /// false if the rest of the heartbeat must be ignored.
+    fn follow_role_of_sender(
+        &mut self,
+        sender: NodeIx,
+        header: &Header,
+        host: &mut impl ClusterHost,
+        cx: &mut Context<'_>,
+    ) -> bool {
         let was_master = self.am_master();
         let master_before = self.view.get(sender).and_then(|peer| peer.master);
         if !self.learn_role(sender, header, cx) {
-            return;
+            return false;
         }
         if !was_master {
             self.stop_replication_if_master(host, cx);
@@ -181,13 +202,7 @@ impl Cluster {
             }
             self.learn_shard(sender, self.shards.of(master));
         }
-        self.learn_slots(sender, header, was_replica, host, cx);
-        self.resolve_epoch_collision(sender, header, cx);
-        // Gossip and extensions are credited to the link's node, even if that is a handshake record for an already
-        // known node (DV-9).
-        let speaker = self.links.get(link).and_then(|link| link.node);
-        let speaker = speaker.filter(|speaker| self.view.knows(*speaker)).unwrap_or(sender);
-        self.process_heartbeat_body(speaker, heartbeat, host.data(), cx);
+        true
     }
 
     /// Checks that the sender on an outbound link is the node that I connected to (PK-11). Returns `Some(Some(node))`

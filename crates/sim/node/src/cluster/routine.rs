@@ -34,7 +34,8 @@ impl Cluster {
     ) -> bool {
         match message.heartbeat() {
             Some(heartbeat) if self.is_routine_heartbeat(link, message, cx.registry) => {
-                self.process_routine_heartbeat(link, message, heartbeat, data, cx);
+                self.process_routine_header(link, message, data, cx);
+                self.process_heartbeat_body(message.header.sender, heartbeat, data, cx);
                 true
             }
             _ => false,
@@ -81,13 +82,12 @@ impl Cluster {
             && owner.is_some_and(|owner| owner.slots.shares_bits_with(slots))
     }
 
-    /// Processes a heartbeat for which [`Cluster::is_routine_heartbeat`] is true.
+    /// Processes the header of a heartbeat for which [`Cluster::is_routine_heartbeat`] is true.
     #[inline(always)]
-    fn process_routine_heartbeat(
+    fn process_routine_header(
         &mut self,
         link: LinkId,
         message: &Message,
-        heartbeat: &Heartbeat,
         data: &impl DataView,
         cx: &mut Context<'_>,
     ) {
@@ -104,6 +104,5 @@ impl Cluster {
         } else if self.links.get(link).is_some_and(|link| !link.inbound) {
             self.process_pong(sender, cx);
         }
-        self.process_heartbeat_body(sender, heartbeat, data, cx);
     }
 }

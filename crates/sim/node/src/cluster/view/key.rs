@@ -5,6 +5,7 @@ use rcsim_protocol::NodeIx;
 use super::{NodeRow, Peer, PeerDetails, View};
 use crate::cluster::link::Links;
 use crate::cluster::stepwise::KeyPart;
+use crate::input::LinkId;
 
 impl View {
     /// All that a decision can read about a node in the table.
@@ -47,17 +48,14 @@ impl View {
             client_ip,
             names,
         } = peer.details();
-        // The other fields of an established link never change.
-        let [outbound, inbound] = [*link, inbound[node.index()]]
-            .map(|id| id.and_then(|id| links.get(id)).map_or(-1, |link| i64::from(link.knows_extensions)));
         let numbers = [
             i64::from(flags.0),
             self.pong_received(node),
             *data_received,
             *ping_sent,
             repl_offset.0,
-            outbound,
-            inbound,
+            link_key(*link, links),
+            link_key(inbound[node.index()], links),
             *ctime,
             *inbound_lost_time,
             *meet_sent,
@@ -79,4 +77,9 @@ impl View {
         }
         parts
     }
+}
+
+/// Whether a link knows extensions, or -1 if there is no link. The other fields of an established link never change.
+fn link_key(link: Option<LinkId>, links: &Links) -> i64 {
+    link.and_then(|id| links.get(id)).map_or(-1, |link| i64::from(link.knows_extensions))
 }

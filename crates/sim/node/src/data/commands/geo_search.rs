@@ -194,95 +194,159 @@ fn parse_search_options(
 ) -> Result<SearchOptions, Reply> {
     let has_polygons = cx.behaviour.has(Change::SearchesTakePolygons);
     let set = cx.collection::<SortedSetValue>(word(command, source))?;
-    let member = |index: usize| match set {
+    let is_search = form == Form::Search;
+    let options = SearchOptions::new((is_search && stores).then(|| word(command, 1).into()));
+    let mut parser = SearchParser {
+        command,
+        set,
+        form,
+        stores,
+        has_polygons,
+        options,
+        has_middle: !is_search,
+        has_shape: !is_search,
+    };
+    let mut index = parser.parse_fixed_arguments(source)?;
+    while index < command.len() {
+        index += 1 + parser.parse_option(index)?;
+    }
+    parser.finish()
+}
+
+/// The state while the arguments of a geo search are parsed.
+struct SearchParser<'a> {
+    command: &'a Command,
+    /// The sorted set to search; `None` if its key does not exist.
+    set: Option<&'a SortedSetValue>,
+    form: Form,
+    /// Whether this command may store its result.
+    stores: bool,
+    has_polygons: bool,
+    options: SearchOptions,
+    /// Whether the center and the area were given. If the key does not exist, `options` may lack them all the same.
+    has_middle: bool,
+    has_shape: bool,
+}
+
+impl SearchParser<'_> {
+    /// Parses the center and the radius, which GEORADIUS has at fixed positions. Returns the index of the first option.
+    fn parse_fixed_arguments(&mut self, source: usize) -> Result<usize, Reply> {
+        match self.form {
+            Form::Point => {
+                self.options.middle = Some(parse_coordinates(self.command, 2)?);
+                self.options.shape = Some(parse_radius(self.command, 4)?);
+                Ok(6)
+            }
+            Form::Member => {
+                self.options.middle = self.position_of_member(2)?;
+                if self.set.is_some() {
+                    self.options.shape = Some(parse_radius(self.command, 3)?);
+                }
+                Ok(5)
+            }
+            Form::Search => Ok(source + 1),
+        }
+    }
+
+    /// Parses the option at `index`, and returns the number of its arguments.
+    fn parse_option(&mut self, index: usize) -> Result<usize, Reply> {
+        let command = self.command;
+        let has_argument = index + 1 < command.len();
+        let is_search = self.form == Form::Search;
+        let is_storedist = command.is(index, "storedist");
+        if self.options.parse_flag_option(command, index) {
+            Ok(0)
+        } else if command.is(index, "count") && has_argument {
+            let count = required_integer(command, index + 1)?;
+            let count = usize::try_from(count).ok().filter(|count| *count > 0);
+            self.options.count = count.ok_or_else(|| Reply::err("COUNT must be > 0"))?;
+            Ok(1)
+        } else if !is_search && self.stores && has_argument && (command.is(index, "store") || is_storedist) {
+            self.options.stores_distance = is_storedist;
+            self.options.store = Some(word(command, index + 1).into());
+            Ok(1)
+        } else if is_search && self.stores && is_storedist {
+            self.options.stores_distance = true;
+            Ok(0)
+        } else {
+            self.parse_area_option(index)
+        }
+    }
+
+    /// Parses an option of GEOSEARCH that gives the center or the area, and returns the number of its arguments. A
+    /// second center or area is a syntax error, and GEORADIUS has both from the start.
+    fn parse_area_option(&mut self, index: usize) -> Result<usize, Reply> {
+        let command = self.command;
+        let is = |name: &str, arguments: usize| command.is(index, name) && index + arguments < command.len();
+        if !self.has_middle && is("frommember", 1) {
+            self.options.middle = self.position_of_member(index + 1)?;
+            self.has_middle = true;
+            Ok(1)
+        } else if !self.has_middle && is("fromlonlat", 2) {
+            self.options.middle = Some(parse_coordinates(command, index + 1)?);
+            self.has_middle = true;
+            Ok(2)
+        } else if !self.has_shape && is("byradius", 2) {
+            self.options.shape = Some(parse_radius(command, index + 1)?);
+            self.has_shape = true;
+            Ok(2)
+        } else if !self.has_shape && is("bybox", 3) {
+            self.options.shape = Some(parse_box(command, index + 1)?);
+            self.has_shape = true;
+            Ok(3)
+        } else if self.has_polygons && !self.has_middle && !self.has_shape && is("bypolygon", 2) {
+            let polygon = Polygon::parse(command, index + 1)?;
+            let arguments = polygon.argument_count();
+            self.options.middle = Some(polygon.center());
+            self.options.shape = Some((Shape::Polygon(polygon), 1.0));
+            self.has_middle = true;
+            self.has_shape = true;
+            Ok(arguments)
+        } else {
+            Err(syntax_error())
+        }
+    }
+
+    fn position_of_member(&self, index: usize) -> Result<Option<Coordinates>, Reply> {
         // If the key does not exist, the other options are still validated.
-        None => Ok(None),
-        Some(set) => match set.score(word(command, index)) {
+        let Some(set) = self.set else { return Ok(None) };
+        match set.score(word(self.command, index)) {
             Some(score) => Ok(Some(Coordinates::of_score(score))),
-            None if has_polygons => {
-                Err(Reply::err(format_args!("member {} does not exist", argument_for_error(command, index))))
+            None if self.has_polygons => {
+                let member = argument_for_error(self.command, index);
+                Err(Reply::err(format_args!("member {member} does not exist")))
             }
             None => Err(Reply::err("could not decode requested zset member")),
-        },
-    };
-    let mut middle = None;
-    let mut shape = None;
-    let mut index = source + 1;
-    match form {
-        Form::Point => {
-            (middle, shape, index) =
-                (Some(parse_coordinates(command, 2)?), Some(parse_radius(command, 4)?), 6);
         }
-        Form::Member => {
-            middle = member(2)?;
-            if set.is_some() {
-                shape = Some(parse_radius(command, 3)?);
-            }
-            index = 5;
+    }
+
+    /// Checks that the options fit together.
+    fn finish(self) -> Result<SearchOptions, Reply> {
+        let mut options = self.options;
+        let name = String::from_utf8_lossy(self.command.name()).to_ascii_lowercase();
+        if options.store.is_some() && options.has_with_options() {
+            let what = if self.form == Form::Search { "GEOSEARCHSTORE" } else { "STORE option in GEORADIUS" };
+            return Err(Reply::err(format_args!(
+                "{what} is not compatible with WITHDIST, WITHHASH and WITHCOORD options"
+            )));
         }
-        Form::Search => {}
-    }
-    let is_search = form == Form::Search;
-    let mut options = SearchOptions::new((is_search && stores).then(|| word(command, 1).into()));
-    let mut has_middle = !is_search;
-    let mut has_shape = !is_search;
-    while index < command.len() {
-        let behind = command.len() - index - 1;
-        if options.parse_flag_option(command, index) {
-        } else if command.is(index, "count") && behind >= 1 {
-            index += 1;
-            let count = required_integer(command, index)?;
-            let count = usize::try_from(count).ok().filter(|count| *count > 0);
-            options.count = count.ok_or_else(|| Reply::err("COUNT must be > 0"))?;
-        } else if !is_search
-            && stores
-            && behind >= 1
-            && (command.is(index, "store") || command.is(index, "storedist"))
-        {
-            options.stores_distance = command.is(index, "storedist");
-            options.store = Some(word(command, index + 1).into());
-            index += 1;
-        } else if is_search && stores && command.is(index, "storedist") {
-            options.stores_distance = true;
-        } else if is_search && !has_middle && command.is(index, "frommember") && behind >= 1 {
-            (middle, has_middle, index) = (member(index + 1)?, true, index + 1);
-        } else if is_search && !has_middle && command.is(index, "fromlonlat") && behind >= 2 {
-            (middle, has_middle, index) = (Some(parse_coordinates(command, index + 1)?), true, index + 2);
-        } else if is_search && !has_shape && command.is(index, "byradius") && behind >= 2 {
-            (shape, has_shape, index) = (Some(parse_radius(command, index + 1)?), true, index + 2);
-        } else if is_search && !has_shape && command.is(index, "bybox") && behind >= 3 {
-            (shape, has_shape, index) = (Some(parse_box(command, index + 1)?), true, index + 3);
-        } else if has_polygons && !has_middle && !has_shape && command.is(index, "bypolygon") && behind >= 2 {
-            let polygon = Polygon::parse(command, index + 1)?;
-            (has_middle, has_shape, index) = (true, true, index + polygon.argument_count());
-            (middle, shape) = (Some(polygon.center()), Some((Shape::Polygon(polygon), 1.0)));
-        } else {
-            return Err(syntax_error());
+        if !self.has_middle {
+            let text = format_args!("exactly one of FROMMEMBER or FROMLONLAT can be specified for {name}");
+            return Err(Reply::err(text));
         }
-        index += 1;
+        if !self.has_shape {
+            let shapes =
+                if self.has_polygons { "BYRADIUS, BYBOX and BYPOLYGON" } else { "BYRADIUS and BYBOX" };
+            return Err(Reply::err(format_args!("exactly one of {shapes} can be specified for {name}")));
+        }
+        if options.any && options.count == 0 {
+            return Err(Reply::err("the ANY argument requires COUNT argument"));
+        }
+        if options.count > 0 && !options.any {
+            options.order = options.order.or(Some(DistanceOrder::NearestFirst));
+        }
+        Ok(options)
     }
-    let name = String::from_utf8_lossy(command.name()).to_ascii_lowercase();
-    if options.store.is_some() && options.has_with_options() {
-        let what = if is_search { "GEOSEARCHSTORE" } else { "STORE option in GEORADIUS" };
-        return Err(Reply::err(format_args!(
-            "{what} is not compatible with WITHDIST, WITHHASH and WITHCOORD options"
-        )));
-    }
-    if !has_middle {
-        let text = format_args!("exactly one of FROMMEMBER or FROMLONLAT can be specified for {name}");
-        return Err(Reply::err(text));
-    }
-    if !has_shape {
-        let shapes = if has_polygons { "BYRADIUS, BYBOX and BYPOLYGON" } else { "BYRADIUS and BYBOX" };
-        return Err(Reply::err(format_args!("exactly one of {shapes} can be specified for {name}")));
-    }
-    if options.any && options.count == 0 {
-        return Err(Reply::err("the ANY argument requires COUNT argument"));
-    }
-    if options.count > 0 && !options.any {
-        options.order = options.order.or(Some(DistanceOrder::NearestFirst));
-    }
-    Ok(SearchOptions { middle, shape, ..options })
 }
 
 impl SearchOptions {

@@ -145,6 +145,34 @@ pub(crate) fn xclaim(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult 
     Ok(Reply::Array(replies))
 }
 
+/// The options of XAUTOCLAIM.
+struct AutoClaimOptions {
+    /// COUNT: how many entries to claim at most.
+    most: usize,
+    ids_only: bool,
+}
+
+impl AutoClaimOptions {
+    fn parse(command: &Command) -> Result<AutoClaimOptions, Reply> {
+        let mut options = AutoClaimOptions { most: 100, ids_only: false };
+        let mut index = 6;
+        while index < command.len() {
+            if command.is(index, "count") && index + 1 < command.len() {
+                index += 1;
+                let count = integer(command, index).and_then(|count| usize::try_from(count).ok());
+                options.most =
+                    count.filter(|count| *count > 0).ok_or_else(|| Reply::err("COUNT must be > 0"))?;
+            } else if command.is(index, "justid") {
+                options.ids_only = true;
+            } else {
+                return Err(syntax_error());
+            }
+            index += 1;
+        }
+        Ok(options)
+    }
+}
+
 /// `XAUTOCLAIM key group consumer min-idle-time start [COUNT n] [JUSTID]`
 pub(crate) fn xautoclaim(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
     /// The number of pending entries to examine for each one requested by COUNT.
@@ -158,21 +186,7 @@ pub(crate) fn xautoclaim(cx: &mut KeyContext<'_>, command: &Command) -> ReplyRes
         cx.collection::<StreamValue>(key).map(|it| it.is_some_and(|it| it.group(group).is_some()));
     let min_idle = parse_min_idle_time(command, "XAUTOCLAIM")?;
     let start = parse_range_start(word(command, 5))?;
-    let mut most = 100;
-    let mut ids_only = false;
-    let mut index = 6;
-    while index < command.len() {
-        if command.is(index, "count") && index + 1 < command.len() {
-            index += 1;
-            let count = integer(command, index).and_then(|count| usize::try_from(count).ok());
-            most = count.filter(|count| *count > 0).ok_or_else(|| Reply::err("COUNT must be > 0"))?;
-        } else if command.is(index, "justid") {
-            ids_only = true;
-        } else {
-            return Err(syntax_error());
-        }
-        index += 1;
-    }
+    let AutoClaimOptions { most, ids_only } = AutoClaimOptions::parse(command)?;
     let now_ms = cx.clock.key_ms();
     if !has_group? {
         return Err(no_key_or_group_error(key, group));

@@ -66,27 +66,7 @@ impl Server {
     ) -> Option<(&'static Declaration, Command)> {
         // The master may have changed the function libraries. A load error has no client to go to.
         let _ = self.refresh_functions(parts.data);
-        let command = match find::with_usual_name(command, &self.settings.rename_command, self.version()) {
-            Ok(command) => command,
-            Err(error) => {
-                self.reject_command(connection, false, error, parts, cx);
-                self.reset_per_command_state(connection, false, parts, cx);
-                return None;
-            }
-        };
-        let declaration = match CommandTable::of(self.version()).look_up(&command) {
-            Ok(declaration) => declaration,
-            // As in Redis, close a connection that speaks HTTP: a web page may be attacking through a local browser.
-            Err(_) if command.is(0, "post") || command.is(0, "host:") => {
-                self.drop_client(connection, parts, cx);
-                return None;
-            }
-            Err(error) => {
-                self.reject_malformed_command(connection, &command, error, parts, cx);
-                self.reset_per_command_state(connection, command.is(0, "asking"), parts, cx);
-                return None;
-            }
-        };
+        let (declaration, command) = self.look_up_or_reject(connection, command, parts, cx)?;
         self.limit_tracked_keys(parts, cx);
         let session = self.clients.session(connection)?;
         let sent = SentCommand { connection, declaration, command: &command };
@@ -127,6 +107,38 @@ impl Server {
         }
         self.finish_command(connection, declaration, parts, cx);
         None
+    }
+
+    /// Finds a command in the table, under its usual name. If that fails, the client gets an error or is disconnected.
+    #[inline(always)]
+    fn look_up_or_reject(
+        &mut self,
+        connection: ConnectionId,
+        command: Command,
+        parts: &mut LowerParts<'_>,
+        cx: &mut Context<'_>,
+    ) -> Option<(&'static Declaration, Command)> {
+        let command = match find::with_usual_name(command, &self.settings.rename_command, self.version()) {
+            Ok(command) => command,
+            Err(error) => {
+                self.reject_command(connection, false, error, parts, cx);
+                self.reset_per_command_state(connection, false, parts, cx);
+                return None;
+            }
+        };
+        match CommandTable::of(self.version()).look_up(&command) {
+            Ok(declaration) => Some((declaration, command)),
+            // As in Redis, close a connection that speaks HTTP: a web page may be attacking through a local browser.
+            Err(_) if command.is(0, "post") || command.is(0, "host:") => {
+                self.drop_client(connection, parts, cx);
+                None
+            }
+            Err(error) => {
+                self.reject_malformed_command(connection, &command, error, parts, cx);
+                self.reset_per_command_state(connection, command.is(0, "asking"), parts, cx);
+                None
+            }
+        }
     }
 
     /// The last step for a known command, whether it ran, was queued or was rejected.

@@ -390,51 +390,11 @@ impl Awk<'_> {
                 count(self.text_of(text)?.find(&self.text_of(part)?).map_or(0, |at| at + 1))
             }
             ("substr", [text, start, length @ ..]) if length.len() < 2 => {
-                let text = self.text_of(text)?;
-                let start = self.value(start)?.number();
-                let length = length
-                    .first()
-                    .map(|it| self.value(it))
-                    .transpose()?
-                    .map_or(text.len(), |it| it.number() as usize);
-                let start = text.len().min((start as usize).checked_sub(1).ok_or_else(refuse)?);
-                Value::Text(
-                    text.get(start..text.len().min(start.saturating_add(length)))
-                        .ok_or_else(refuse)?
-                        .to_owned(),
-                )
+                Value::Text(self.substring(text, start, length.first())?.ok_or_else(refuse)?)
             }
-            ("match", [text, pattern]) => {
-                let text = self.text_of(text)?;
-                let pattern = self.pattern(pattern)?;
-                let found = self.regex(&pattern)?.matches(&text, 1, shell)?.first().map(whole);
-                let start = count(found.as_ref().map_or(0, |it| it.start + 1));
-                self.variables
-                    .insert("RLENGTH".to_owned(), found.map_or(Value::Number(-1.0), |it| count(it.len())));
-                self.variables.insert("RSTART".to_owned(), start.clone());
-                start
-            }
+            ("match", [text, pattern]) => self.find_match(text, pattern)?,
             ("split", [text, Expression::Variable(array), separator @ ..]) if separator.len() < 2 => {
-                let text = self.text_of(text)?;
-                let separator = match separator.first() {
-                    Some(Expression::Regex(text)) => format!("({text})"),
-                    Some(other) => self.text_of(other)?,
-                    None => self.text(self.variable("FS"))?,
-                };
-                let parts = self.split(&text, &separator)?;
-                shell.meter().spend(parts.len().saturating_mul(16 + array.len()))?;
-                self.keys(array)
-                    .cloned()
-                    .collect::<Vec<_>>()
-                    .iter()
-                    .for_each(|key| _ = self.variables.remove(key));
-                self.variables.extend(
-                    parts
-                        .iter()
-                        .zip(1..)
-                        .map(|(part, index)| (format!("{array}[{index}]"), Value::Input(part.clone()))),
-                );
-                count(parts.len())
+                count(self.split_into_array(text, array, separator.first())?)
             }
             ("sub" | "gsub", [pattern, by, target @ ..]) if target.len() < 2 => {
                 let pattern = self.pattern(pattern)?;
@@ -449,6 +409,61 @@ impl Awk<'_> {
         })
     }
 
+    /// `substr`. Returns `None` if it starts before the first letter, or would cut a letter in two.
+    fn substring(
+        &mut self,
+        text: &Expression,
+        start: &Expression,
+        length: Option<&Expression>,
+    ) -> Result<Option<String>, Flow> {
+        let text = self.text_of(text)?;
+        let start = self.value(start)?.number() as usize;
+        let length = match length {
+            Some(length) => self.value(length)?.number() as usize,
+            None => text.len(),
+        };
+        let Some(start) = start.checked_sub(1) else { return Ok(None) };
+        let start = start.min(text.len());
+        let end = start.saturating_add(length).min(text.len());
+        Ok(text.get(start..end).map(str::to_owned))
+    }
+
+    /// `match`. Sets `RSTART` and `RLENGTH`, and returns the former.
+    fn find_match(&mut self, text: &Expression, pattern: &Expression) -> Result<Value, Flow> {
+        let shell = self.shell;
+        let text = self.text_of(text)?;
+        let pattern = self.pattern(pattern)?;
+        let found = self.regex(&pattern)?.matches(&text, 1, shell)?.first().map(whole);
+        let start = Value::Number(found.as_ref().map_or(0, |it| it.start + 1) as f64);
+        let length = Value::Number(found.map_or(-1.0, |it| it.len() as f64));
+        self.variables.insert("RLENGTH".to_owned(), length);
+        self.variables.insert("RSTART".to_owned(), start.clone());
+        Ok(start)
+    }
+
+    /// `split`. Replaces the elements of the array, and returns their number.
+    fn split_into_array(
+        &mut self,
+        text: &Expression,
+        array: &str,
+        separator: Option<&Expression>,
+    ) -> Result<usize, Flow> {
+        let text = self.text_of(text)?;
+        let separator = match separator {
+            Some(Expression::Regex(text)) => format!("({text})"),
+            Some(other) => self.text_of(other)?,
+            None => self.text(self.variable("FS"))?,
+        };
+        let parts = self.split(&text, &separator)?;
+        self.shell.meter().spend(parts.len().saturating_mul(16 + array.len()))?;
+        for key in self.keys(array).cloned().collect::<Vec<_>>() {
+            self.variables.remove(&key);
+        }
+        for (part, index) in parts.iter().zip(1..) {
+            self.variables.insert(format!("{array}[{index}]"), Value::Input(part.clone()));
+        }
+        Ok(parts.len())
+    }
     /// The names of the elements of an array.
     fn keys(&self, array: &str) -> impl Iterator<Item = &String> {
         self.variables.range(format!("{array}[")..format!("{array}\\")).map(|(key, _)| key)
