@@ -47,6 +47,13 @@ impl Cost {
     }
 }
 
+/// What one command has used.
+struct Usage<'a> {
+    micros: u64,
+    /// Its bytes. Redis divides each piece among the keys separately, and drops the remainders.
+    pieces: &'a [u64],
+}
+
 /// A tracking session, from HOTKEYS START to HOTKEYS RESET or the next START.
 #[derive(Clone, Debug)]
 pub(super) struct HotKeys {
@@ -90,15 +97,14 @@ impl HotKeys {
     }
 
     /// Adds the cost of a command to the totals, and in equal shares to its keys. Commands without keys do not count.
-    /// Redis divides each of the `pieces` of the command's bytes separately, and drops the remainders.
     fn count(
         &mut self,
         declaration: &Declaration,
         command: &Command,
-        micros: u64,
-        pieces: &[u64],
+        usage: Usage<'_>,
         cx: &mut Context<'_>,
     ) {
+        let Usage { micros, pieces } = usage;
         // Redis forgets the slot of a script that calls a command, so SLOTS never selects such a script.
         let has_slot = !std::mem::take(&mut self.running.has_called);
         let keys: Vec<&[u8]> = declaration.keys.of(command).collect();
@@ -167,7 +173,7 @@ impl Server {
             // Redis counts the calls of a script by themselves only inside a transaction, and without a request.
             if is_in_exec {
                 session.running.has_called = false;
-                session.count(declaration, command, 0, &[reply_bytes], cx);
+                session.count(declaration, command, Usage { micros: 0, pieces: &[reply_bytes] }, cx);
             }
             session.running.has_called = true;
         } else if reply.is_some() {
@@ -179,7 +185,7 @@ impl Server {
                 false => [vec![command.resp_len() + reply_bytes], data.queued_replication_pieces()].concat(),
             };
             let micros = std::mem::take(&mut session.running.micros);
-            session.count(declaration, command, micros, &pieces, cx);
+            session.count(declaration, command, Usage { micros, pieces: &pieces }, cx);
         } else if is_suspended {
             session.running.suspended = Some((declaration, command.clone()));
         }
@@ -213,7 +219,7 @@ impl Server {
         let is_in_transaction = &mut session.running.is_in_replicated_transaction;
         *is_in_transaction = declaration.name == "multi" || *is_in_transaction && declaration.name != "exec";
         let bytes = if *is_in_transaction { EXEC_BYTES } else { command.resp_len() };
-        session.count(declaration, command, 0, &[bytes], cx);
+        session.count(declaration, command, Usage { micros: 0, pieces: &[bytes] }, cx);
     }
 
     fn gets_replies(&self, connection: ConnectionId) -> bool {

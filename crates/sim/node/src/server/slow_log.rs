@@ -13,6 +13,17 @@ const LONGEST_WORD: usize = 128;
 /// The CONFIG SET directives whose values are redacted.
 const SECRET: [&str; 3] = ["masterauth", "masteruser", "requirepass"];
 
+/// A call that was slow or large enough to be logged.
+pub(crate) struct LoggedCall<'a> {
+    pub(crate) command: &'a Command,
+    /// The client's address.
+    pub(crate) client: String,
+    pub(crate) client_name: String,
+    pub(crate) at_s: i64,
+    /// The duration in µs, or the size in bytes.
+    pub(crate) amount: u64,
+}
+
 /// One entry of SLOWLOG GET.
 #[derive(Clone, Debug)]
 struct SlowLogEntry {
@@ -34,15 +45,8 @@ pub(crate) struct SlowLog {
 
 impl SlowLog {
     /// Adds an entry, and drops the oldest entries beyond `most`.
-    pub(crate) fn add(
-        &mut self,
-        command: &Command,
-        client: String,
-        client_name: String,
-        at_s: i64,
-        amount: u64,
-        most: i64,
-    ) {
+    pub(crate) fn add(&mut self, call: LoggedCall<'_>, most: i64) {
+        let LoggedCall { command, client, client_name, at_s, amount } = call;
         let id = self.next_id;
         let words = abbreviate_arguments(command);
         self.entries.push_front(SlowLogEntry { id, at_s, amount, words, client, client_name });

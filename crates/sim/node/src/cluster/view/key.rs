@@ -3,9 +3,8 @@
 use rcsim_protocol::NodeIx;
 
 use super::{NodeRow, Peer, PeerDetails, View};
-use crate::cluster::link::Links;
+use crate::cluster::link::{LinkId, Links};
 use crate::cluster::stepwise::KeyPart;
-use crate::input::LinkId;
 
 impl View {
     /// All that a decision can read about a node in the table.

@@ -6,7 +6,7 @@ use rcsim_protocol::{Change, Command, Reply};
 use super::KeyContext;
 use super::field_expiry::{drop_expired_fields, filter_expired_fields, notify_overwritten_expired_fields};
 use super::random_elements::choose;
-use super::rebuild::set_field_with_ttl_commands;
+use super::rebuild::{TimedField, set_field_with_ttl_commands};
 use crate::data::keyspace::{Bytes, HashValue};
 use crate::data::limits::hash_limits;
 use crate::text::arguments::{ReplyResult, required_integer, word, wrong_arity};
@@ -71,7 +71,8 @@ fn propagate_as_field_write(
     at_ms: Option<i64>,
 ) {
     let Some(at_ms) = at_ms else { return cx.propagate_as(&[b"HSET", key, field, value]) };
-    cx.propagate_as_many(set_field_with_ttl_commands(key, field, value, at_ms, "HSET", cx.behaviour.version));
+    let timed = TimedField { field, value, at_ms };
+    cx.propagate_as_many(set_field_with_ttl_commands(key, timed, "HSET", cx.behaviour.version));
 }
 
 pub(crate) fn hsetnx(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {

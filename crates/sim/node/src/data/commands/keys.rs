@@ -107,7 +107,8 @@ pub(crate) fn copy(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
     let Some(entry) = entry else { return Ok(Reply::Integer(0)) };
     if elsewhere {
         let copy = |cx: &mut KeyContext<'_>| cx.keyspace.get(source).cloned();
-        let is_copied = put_into_database(cx, source, target, destination, replaces, &copy);
+        let to = Destination { database: target, name: destination, replaces };
+        let is_copied = put_into_database(cx, source, to, &copy);
         if is_copied {
             announce_in(cx, target, "copy_to", destination);
         }
@@ -137,7 +138,8 @@ pub(crate) fn move_command(cx: &mut KeyContext<'_>, command: &Command) -> ReplyR
         return Err(Reply::err("source and destination objects are the same"));
     }
     let take = |cx: &mut KeyContext<'_>| cx.keyspace.remove_with_reason(KeyChange::Lost, key);
-    let is_moved = cx.look_up(key).is_some() && put_into_database(cx, key, target, key, false, &take);
+    let to = Destination { database: target, name: key, replaces: false };
+    let is_moved = cx.look_up(key).is_some() && put_into_database(cx, key, to, &take);
     if is_moved {
         cx.keyspace.note(KeyChange::Transferred("move_from"), key);
         announce_in(cx, target, "move_to", key);
@@ -145,16 +147,23 @@ pub(crate) fn move_command(cx: &mut KeyContext<'_>, command: &Command) -> ReplyR
     Ok(Reply::Integer(is_moved.into()))
 }
 
-/// Puts a key that exists into another database; returns false if the name is taken there and `replaces` is not set.
+/// Where COPY or MOVE puts a key.
+struct Destination<'a> {
+    database: DatabaseId,
+    name: &'a [u8],
+    /// Whether a key that already has this name is overwritten.
+    replaces: bool,
+}
+
+/// Puts a key that exists into another database; returns false if the name is taken there and may not be replaced.
 /// `fetch` copies the key or takes it out.
 fn put_into_database(
     cx: &mut KeyContext<'_>,
     key: &[u8],
-    target: DatabaseId,
-    name: &[u8],
-    replaces: bool,
+    to: Destination<'_>,
     fetch: &dyn Fn(&mut KeyContext<'_>) -> Option<KeyEntry>,
 ) -> bool {
+    let Destination { database: target, name, replaces } = to;
     let source = cx.keyspace.id();
     let form = cx.keyspace.string_form(key);
     cx.select(target);

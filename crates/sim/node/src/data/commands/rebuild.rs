@@ -40,15 +40,22 @@ pub(in crate::data) fn commands_to_recreate_key(
     commands
 }
 
+/// A hash field with a TTL.
+pub(super) struct TimedField<'a> {
+    pub(super) field: &'a [u8],
+    pub(super) value: &'a [u8],
+    /// When the field expires, as Unix time.
+    pub(super) at_ms: i64,
+}
+
 /// The commands that set a hash field with a TTL (DV-82). Redis needs two; `set` is the name of the first.
 pub(super) fn set_field_with_ttl_commands(
     key: &[u8],
-    field: &[u8],
-    value: &[u8],
-    at_ms: i64,
+    timed: TimedField<'_>,
     set: &str,
     version: Model,
 ) -> Vec<Command> {
+    let TimedField { field, value, at_ms } = timed;
     let time = at_ms.to_string().into_bytes();
     if version.has(Change::OwnFieldTtlPropagation) {
         vec![Command::new([b"HSETEX", key, b"PXAT", &time, b"FIELDS", b"1", field, value])]
@@ -65,7 +72,8 @@ fn commands_for_hash(key: &[u8], hash: &HashValue, version: Model) -> Vec<Comman
     let keeps_ttls = version.has(Change::FieldsExpire);
     let expiry = |field: &[u8]| if keeps_ttls { hash.expiry(field) } else { None };
     let timed = hash.iter().filter_map(|(field, value)| {
-        Some(set_field_with_ttl_commands(key, field, value, expiry(field)?, "HMSET", version))
+        let timed = TimedField { field, value, at_ms: expiry(field)? };
+        Some(set_field_with_ttl_commands(key, timed, "HMSET", version))
     });
     let lasting = hash.iter().filter(|(field, _)| expiry(field).is_none());
     timed

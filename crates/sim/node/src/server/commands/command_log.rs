@@ -7,7 +7,7 @@ use rcsim_protocol::{Command, Reply, RespVersion};
 use super::monitoring::parse_entry_count;
 use crate::command_table::flags::Flags;
 use crate::context::Clock;
-use crate::server::slow_log::SlowLog;
+use crate::server::slow_log::{LoggedCall, SlowLog};
 use crate::server::{SentCommand, Server};
 use crate::text::arguments::ReplyResult;
 
@@ -38,7 +38,9 @@ impl Server {
         let now_s = clock.cached_s();
         let record = |log: &mut SlowLog, bytes: u64, threshold: i64, most: i64| {
             if threshold >= 0 && bytes.cast_signed() >= threshold && most > 0 {
-                log.add(command, session.remote.to_string(), session.name.clone(), now_s, bytes, most);
+                let client = session.remote.to_string();
+                let client_name = session.name.clone();
+                log.add(LoggedCall { command, client, client_name, at_s: now_s, amount: bytes }, most);
             }
         };
         record(

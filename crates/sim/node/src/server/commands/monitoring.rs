@@ -4,6 +4,7 @@ use rcsim_protocol::{Command, Reply};
 
 use crate::command_table::flags::Flags;
 use crate::context::Clock;
+use crate::server::slow_log::LoggedCall;
 use crate::server::{SentCommand, Server};
 use crate::text::arguments::{ReplyResult, integer, subcommand_syntax_error, text};
 
@@ -66,9 +67,9 @@ impl Server {
         if is_slow && !declaration.flags.any(Flags::SKIP_SLOWLOG) && self.settings.slowlog_max_len > 0 {
             let session = self.clients.session(connection);
             let client = session.map(|session| (session.remote.to_string(), session.name.clone()));
-            let (address, name) = client.unwrap_or_default();
+            let (client, client_name) = client.unwrap_or_default();
             let most = self.settings.slowlog_max_len;
-            self.slow_log.add(command, address, name, now_s, micros, most);
+            self.slow_log.add(LoggedCall { command, client, client_name, at_s: now_s, amount: micros }, most);
         }
     }
 

@@ -31,13 +31,10 @@ pub(super) fn compile(code: &[u8]) -> Result<Compiled, Reply> {
 /// attempt is then abandoned, and [`resume`] replays it.
 pub(super) fn start(run: &mut ScriptRun<'_>) -> Option<Reply> {
     let version = run.script.version;
-    let random = run.lua.random;
-    let memory = run.script.memory;
-    let code = run.script.code.clone();
-    let arguments = run.script.arguments.clone();
+    let invocation = Invocation::of(run);
     let attempt = |interpreter: &Interpreter, run: &mut ScriptRun<'_>| {
         let mut waits = false;
-        let result = execute(interpreter, &code, &arguments, random, memory, &mut |request| {
+        let result = execute(interpreter, &invocation, &mut |request| {
             let answer = (run.ask)(run.script, &request);
             waits = matches!(answer, Answer::Wait);
             answer
@@ -95,13 +92,10 @@ fn start_on_new_stack(run: &mut ScriptRun<'_>) -> Result<StackedScript, Reply> {
         ));
     }
     let version = run.script.version;
-    let random = run.lua.random;
-    let memory = run.script.memory;
-    let code = run.script.code.clone();
-    let arguments = run.script.arguments.clone();
+    let invocation = Invocation::of(run);
     let script = StackedScript::new(move |ask| match Interpreter::new(code.kind(), version) {
-        Ok(interpreter) => execute(&interpreter, &code, &arguments, random, memory, ask),
-        Err(error) => (lua_error_to_reply(&error), random),
+        Ok(interpreter) => execute(&interpreter, &invocation, ask),
+        Err(error) => (lua_error_to_reply(&error), invocation.random),
     });
     script.map_err(|error| {
         Reply::err(format_args!("rcsim has no memory for the stack of a long script: {error}"))
@@ -133,15 +127,33 @@ impl Code {
     }
 }
 
+/// All that is needed to run a script from its start. It owns its parts, because a script that has to wait gets a stack
+/// of its own.
+struct Invocation {
+    code: Code,
+    arguments: ScriptArguments,
+    random: Random,
+    memory: ScriptMemory,
+}
+
+impl Invocation {
+    fn of(run: &ScriptRun<'_>) -> Invocation {
+        Invocation {
+            code: run.script.code.clone(),
+            arguments: run.script.arguments.clone(),
+            random: run.lua.random,
+            memory: run.script.memory,
+        }
+    }
+}
+
 /// Runs code from its start. The `redis` and `math` tables reach the node through `ask`.
 fn execute(
     interpreter: &Interpreter,
-    code: &Code,
-    arguments: &ScriptArguments,
-    random: Random,
-    memory: ScriptMemory,
+    invocation: &Invocation,
     ask: &mut dyn FnMut(Request) -> Answer,
 ) -> ScriptResult {
+    let &Invocation { ref code, ref arguments, random, memory } = invocation;
     let Interpreter { lua, globals, redis, math, version, .. } = interpreter;
     let link = RefCell::new(NodeLink::new(*version, random, ask));
     let reply = lua.scope(|scope| {

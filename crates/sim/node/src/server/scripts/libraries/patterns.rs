@@ -52,7 +52,8 @@ pub(in crate::server::scripts) fn guard_pattern_functions(lua: &Lua) -> Result<(
             if name == "gmatch" {
                 return start_iteration(lua, &original, text, pattern, quantifiers);
             }
-            let steps = steps_of_call(lua, name, is_plain, &text.as_bytes(), &pattern.as_bytes(), &arguments);
+            let call = PatternCall { name, is_plain, arguments: &arguments };
+            let steps = steps_of_call(lua, call, &text.as_bytes(), &pattern.as_bytes());
             admit(lua, "string", name, steps)?;
             with_stack_for(quantifiers, || original.call(lua, arguments))
         };
@@ -65,15 +66,17 @@ fn allowed_steps(text: &[u8]) -> u64 {
     MOST_STEPS + STEPS_PER_BYTE * text.len() as u64
 }
 
-/// The steps of `find`, `match` or `gsub`; `None` if they are too many.
-fn steps_of_call(
-    lua: &Lua,
-    name: &str,
+/// A call of `find`, `match` or `gsub`.
+struct PatternCall<'a> {
+    name: &'a str,
+    /// Whether the caller has asked for a search without special characters.
     is_plain: bool,
-    text: &[u8],
-    pattern: &[u8],
-    arguments: &MultiValue,
-) -> Option<u64> {
+    arguments: &'a MultiValue,
+}
+
+/// The steps that a call takes; `None` if they are too many.
+fn steps_of_call(lua: &Lua, call: PatternCall<'_>, text: &[u8], pattern: &[u8]) -> Option<u64> {
+    let PatternCall { name, is_plain, arguments } = call;
     // What Lua makes of a larger number depends on the processor, so it counts as left out, which is the most work.
     let int_at = |index| number_at(lua, arguments, index).filter(|it| it.abs() < 2e9).map(|it| it as i64);
     let mut search = Search::new(text, pattern, allowed_steps(text));
