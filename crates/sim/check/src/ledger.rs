@@ -1,11 +1,15 @@
 //! Tracks acknowledged writes, and finds out which of them were lost and why.
 //!
-//! A write is safe if a client that follows redirections can read it, or if a later write replaced it. A register has
-//! one writer and increasing numbers, so an acknowledged write is lost if the owner of its slot has an older value. A
-//! counter lost the acknowledged counts above its present value, and those that were returned twice. A list lost the
-//! elements that are missing. Not lost are expired keys, cached values and evicted keys (EV-2); keys that
-//! different workloads write are not judged. If no node serves the
-//! slot (`unserved`), a write is unreachable if any node or disk has it, and lost otherwise.
+//! A write is safe if a client that follows redirections can read it, or if a later write replaced it.
+//! [`WriteLedger::take_in`] records each acknowledged write, and `look_at_slot` compares those of a slot with its owner's data:
+//!
+//! * A register has one writer and increasing numbers, so a write is lost if the owner has an older value.
+//! * A counter has lost the acknowledged counts above its present value, and those that were returned twice.
+//! * A list has lost the elements that are missing.
+//!
+//! Expired keys, cached values and evicted keys do not count as lost (EV-2), and keys that different workloads write are
+//! not judged. If no node serves the slot (`unserved`), a write is unreachable if any node or disk has it, and lost
+//! otherwise.
 //!
 //! The data is compared when writes can get lost: when a node is promoted, when a master is demoted, when a process
 //! starts, when a command assigns a slot or deletes keys (only the keys of that slot), when two masters with the same
@@ -118,16 +122,18 @@ type Keys = IndexMap<Arc<str>, KeyWrites, KeyHash>;
 #[derive(Clone, Debug, Default)]
 pub struct WriteLedger {
     keys: Keys,
-    /// The keys of each slot, by their places in `keys`.
+    /// The keys of each slot, as indexes into `keys`.
     by_slot: BTreeMap<Slot, Vec<usize>>,
     evicted: Evictions,
     /// The keys of operations that were in flight at the last count.
     in_flight: Vec<Arc<str>>,
-    /// The number of writes since the last packing, and its time in ns.
+    /// The number of writes since the last packing.
     recent_writes: usize,
+    /// When old writes were last packed to save memory.
     packed_ns: u64,
+    /// The events that have moved or removed copies of the data, from which the cause of a loss is found.
     history: History,
-    /// The number of steps that the data has been compared after.
+    /// How many of the history's steps had happened when the data was last compared.
     compared_steps: usize,
     /// The writes that no client could read at the last count.
     unserved: Unserved,
@@ -135,6 +141,7 @@ pub struct WriteLedger {
     has_real_members: bool,
     /// A server binary has evicted keys that no event names, so a missing key proves nothing any more.
     has_missed_eviction: bool,
+    /// The writes of real clients and applications, which are followed by the states of their keys.
     real: RealWrites,
     receipts: Receipts,
     confirmations: Confirmations,
@@ -175,7 +182,7 @@ impl WriteLedger {
         }
     }
 
-    /// Compares the slots that these records, or the steps made from them, concern.
+    /// Compares the slots in which these records, or the steps that the history has made of them, may have lost writes.
     fn look_after_step(&mut self, records: &[Record], world: &dyn WorldView) {
         let mut slots = self.history.steps.slots_since(self.compared_steps);
         self.compared_steps = self.history.steps.len();
@@ -199,7 +206,7 @@ impl WriteLedger {
                 Event::SlotsMoved { cause: BindCause::Command, slots: ref given, .. } => {
                     slots.extend(given.iter())
                 }
-                // Of two claims with the same epoch, neither was compared.
+                // While two claims had the same epoch, their slots had no certain owner and were not compared.
                 Event::ConfigEpochChanged { .. } if self.history.claims.overlaps().next().is_some() => {
                     let claim = record.place.and_then(|it| self.history.claims.of(it));
                     slots.extend(claim.iter().flat_map(|it| it.slots.iter()));
@@ -213,8 +220,8 @@ impl WriteLedger {
         self.look_at_slots(slots, world);
     }
 
-    /// Adds the operations that ended since the last call. The sooner after their end, the more exactly it is known
-    /// which replicas have received them.
+    /// Adds the operations that have ended since the last call. The sooner this is called after their end, the more exactly
+    /// the ledger knows which replicas have received them.
     pub fn take_in(&mut self, operations: &[Operation], world: &dyn WorldView) {
         for operation in operations {
             operation.each_part(&mut |key, kind, outcome| {
@@ -247,7 +254,7 @@ impl WriteLedger {
         }
     }
 
-    /// Packs the writes from before the last packing. Younger ones are those that a failover may lose.
+    /// Packs the writes from before the last packing. Younger writes stay unpacked, because a failover may still lose them.
     fn pack(&mut self, now_ns: u64) {
         for (key, held) in &mut self.keys {
             held.evicted_ns = self.evicted.get(key.as_bytes()).copied();
@@ -268,7 +275,7 @@ impl WriteLedger {
         }
     }
 
-    /// Notes the removals that are in flight: what they may have taken is not missing.
+    /// Notes the removals that are in flight, so that an element which one of them may have taken does not count as lost.
     fn note_in_flight(&mut self, world: &dyn WorldView) {
         let in_flight = world.unfinished_operations();
         let mut removals: BTreeMap<&Arc<str>, Vec<&OperationKind>> = BTreeMap::new();
@@ -289,6 +296,7 @@ impl WriteLedger {
         self.look_at_slots(self.by_slot.keys().copied().collect(), world);
     }
 
+    /// Returns the writes of a key, and begins to track the key if it is new.
     fn held(&mut self, key: &Arc<str>) -> &mut KeyWrites {
         let index = self.keys.get_index_of(key).unwrap_or_else(|| {
             self.by_slot.entry(key_slot(key.as_bytes())).or_default().push(self.keys.len());
@@ -307,12 +315,14 @@ impl WriteLedger {
         slots.into_iter().for_each(|slot| self.look_at_slot(slot, &servers, world));
     }
 
-    /// Compares the keys of a slot with its owner. If no node serves the slot, nothing is counted as lost yet.
+    /// Compares the acknowledged writes of a slot with the data of its owner, and marks those that are missing as lost. If
+    /// no node serves the slot, nothing is counted as lost yet.
     fn look_at_slot(&mut self, slot: Slot, servers: &[Server<'_>], world: &dyn WorldView) {
         let Some(keys) = self.by_slot.get(&slot) else { return };
         let Some(owner) = owner(slot, &self.history, servers) else { return };
         let open = open_towards_loaded(slot, owner, world);
         let is_readable = |place| can_read_keys(place, world);
+        // A key that rcsim cannot read, or that may have been evicted unseen, would only seem to be lost.
         if self.has_missed_eviction || !is_readable(owner) || !open.flatten().is_none_or(is_readable) {
             return;
         }
@@ -329,6 +339,7 @@ impl WriteLedger {
             // If the owner does not have the key, it redirects the client with ASK (RD-8).
             let home = match open {
                 Some(Some(target)) if !is_at(owner) && !history.was_replaced(slot, target) => serving(target),
+                // The key may be at a migration target that cannot be asked now, so it is not judged yet.
                 Some(_) if !is_at(owner) => continue,
                 _ => present,
             };
@@ -349,6 +360,7 @@ impl WriteLedger {
         losses
     }
 
+    /// Returns the lost writes of the scenario's clients, each with its cause, in the order of their acknowledgement.
     fn fates(&self) -> Vec<(Loss, Fate)> {
         if self.has_real_members {
             return Vec::new();
@@ -389,7 +401,7 @@ impl WriteLedger {
     }
 }
 
-/// The cause of a missing write of the scenario's clients, with remedies.
+/// Finds the cause of a missing write of the scenario's clients, and the remedies for it.
 fn explain(
     key: &str,
     slot: Slot,
@@ -435,8 +447,8 @@ fn has_missed_eviction(world: &dyn WorldView) -> bool {
         .any(|spot| spot.hides(Observable::Event(EventKind::KeyEvicted)))
 }
 
-/// The target to which the owner is migrating a slot. The inner value is `None` if the target is missing or does not
-/// accept keys.
+/// Returns the target to which the owner is migrating a slot, or `None` if the slot is not migrating. The inner value is
+/// `None` if the target is missing or does not accept keys.
 fn open_towards(slot: Slot, owner: Place, world: &dyn WorldView) -> Option<Option<Place>> {
     let (_, target) = world.node(owner)?.migrating().into_iter().find(|(it, _)| *it == slot)?;
     let place = world.place_of(target).filter(|place| world.process(*place) == Process::Running);
@@ -447,7 +459,8 @@ fn open_towards(slot: Slot, owner: Place, world: &dyn WorldView) -> Option<Optio
     Some(place.filter(imports))
 }
 
-/// The same, without a target that is loading: its keys only seem to be missing, and are compared when it has loaded them.
+/// Like [`open_towards`], but leaves out a target that is loading. Its keys only seem to be missing, and are compared when
+/// it has loaded them.
 fn open_towards_loaded(slot: Slot, owner: Place, world: &dyn WorldView) -> Option<Option<Place>> {
     let has_loaded = |target: &Place| world.node(*target).is_some_and(|node| !node.is_loading());
     Some(open_towards(slot, owner, world)?.filter(has_loaded))
@@ -473,9 +486,11 @@ impl Server<'_> {
     }
 }
 
-/// The running node that owns a slot and has loaded its data. If there are several, the one with the greatest config
-/// epoch. `None` if two have the same epoch, because they settle the owner when they meet (EP-6), or if a node that
-/// does not respond claims the slot with a greater epoch, or if no event has said yet how it got the slot.
+/// Returns the running node that owns a slot and has loaded its data. If there are several, the greatest config epoch wins.
+///
+/// There is no owner to compare with in three cases: two nodes have the same epoch, and will settle the owner when they
+/// meet (EP-6); a node that does not respond claims the slot with a greater epoch; or no event has said yet how the node
+/// got the slot.
 fn owner(slot: Slot, history: &History, servers: &[Server<'_>]) -> Option<Place> {
     let claiming = servers.iter().filter(|server| server.node.owner(slot) == Some(server.me));
     let mut servers = claiming.map(|server| (server.place, server.node.config_epoch()));

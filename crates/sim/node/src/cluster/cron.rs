@@ -1,5 +1,10 @@
 //! The cluster cron: opens links, sends PINGs, sets PFAIL, and drives failover and replica migration.
 //!
+//! A failover begins here. A node that has not answered a PING for the node timeout gets the flag PFAIL in
+//! `ping_or_mark_pfail`, and `gossip` then carries that suspicion to the others. As everywhere in this
+//! folder, "I" is the node that runs the code. `self.has(Change::…)` asks whether its version has a later behaviour, and
+//! `self.keeps(Rule::…)` is true unless the run has switched that safeguard off.
+//!
 //! Rules: CR-1 … CR-16. All time comparisons are strict, and half the node timeout is rounded down (CR-7). For speed,
 //! the cron scans one byte per node (`view/pulses`) and reads the full record only of nodes that are due.
 
@@ -20,6 +25,7 @@ const PING_CANDIDATES: u32 = 5;
 const DIALS_PER_TIMEOUT: i64 = 20;
 /// The cron neither pings nor suspects a node with one of these flags.
 const UNTOUCHED: NodeFlags = NodeFlags(NodeFlags::MYSELF.0 | NodeFlags::NOADDR.0 | NodeFlags::HANDSHAKE.0);
+/// A node with one of these flags is already suspected, or has failed.
 const SILENT: NodeFlags = NodeFlags(NodeFlags::PFAIL.0 | NodeFlags::FAIL.0);
 
 impl Cluster {
@@ -33,6 +39,7 @@ impl Cluster {
             self.ping_random_node(host.data(), cx);
         }
         let newly_silent = self.ping_and_detect_timeouts(host.data(), cx);
+        // A restarted replica knows its master only from nodes.conf, so its replication begins here (CR-8).
         if !host.data().is_replicating() && !self.am_master() {
             self.start_replication(host, cx);
         }
@@ -46,11 +53,14 @@ impl Cluster {
                 self.handle_manual_failover(host.data(), cx);
             }
             self.handle_replica_failover(host, cx);
+            // Only a master with the most working replicas, and at least two, gives one away to an orphaned master.
             let richest = orphans.count > 0 && orphans.most >= 2 && orphans.mine == orphans.most;
+            // The election above may just have promoted me.
             if richest && !self.am_master() && self.settings.cluster_allow_replica_migration {
                 self.handle_replica_migration(orphans.most, host, cx);
             }
         }
+        // A new PFAIL may put me in the minority, and a cluster that is down may recover by time alone (CR-11).
         if newly_silent || !self.state_ok {
             self.update_state(cx);
         }
@@ -72,6 +82,8 @@ impl Cluster {
         }
     }
 
+    /// Visits the nodes that lack a link, are in handshake or are suspected. `unmet` lists, in ascending order, those that
+    /// have no link to me and may need another MEET.
     #[inline(never)]
     fn connect_or_expire_nodes(&mut self, unmet: &[NodeIx], data: &impl DataView, cx: &mut Context<'_>) {
         let mut attempts_left = self.connection_attempts_per_run();
@@ -100,8 +112,8 @@ impl Cluster {
         }
     }
 
-    /// The connection attempts that one cron run makes before it starts to skip recently dialled nodes. The number is 0 in
-    /// a cluster with fewer nodes than the node timeout has fifths of a second (DV-52).
+    /// Returns how many connection attempts one cron run makes before it starts to skip recently dialled nodes. The number
+    /// is 0 in a cluster with fewer nodes than the node timeout has fifths of a second (DV-52).
     fn connection_attempts_per_run(&self) -> i64 {
         let nodes_per_run = (i64::from(self.view.len()) * PERIOD_MS).checked_div(self.node_timeout() / 2);
         nodes_per_run.unwrap_or(0) * DIALS_PER_TIMEOUT / 2
@@ -165,16 +177,20 @@ impl Cluster {
         has_due && self.check_due_nodes(stale_before, data, cx)
     }
 
+    /// Visits the nodes that may need a PING or a PFAIL, and returns whether a PFAIL was set.
     #[inline(never)]
     fn check_due_nodes(&mut self, stale_before: i64, data: &impl DataView, cx: &mut Context<'_>) -> bool {
+        // The list is reused from run to run, so that the cron does not allocate.
         let mut nodes = std::mem::take(&mut cx.effects.drafts.due);
         self.view.find_due_nodes(stale_before, &mut nodes);
+        // The replica of a manual failover is pinged in every run, however recent its last PONG is.
         if let Some(replica) = self.manual_failover.replica.filter(|replica| !nodes.contains(replica)) {
             nodes.push(replica);
         }
         if nodes.len() > 1 {
             cx.chance.order_nodes(&mut nodes);
         }
+        // Prefetching only warms the processor's cache; it has no effect on the simulation.
         if nodes.len() > 2 {
             self.view.prefetch_records(&nodes);
             // A silent node gets no further PING, but the age of its link is read.
@@ -195,6 +211,7 @@ impl Cluster {
         newly_silent
     }
 
+    /// Pings a node if a PING is due, or sets PFAIL if its PING has timed out (CR-6). Returns whether it set PFAIL.
     fn ping_or_mark_pfail(&mut self, node: NodeIx, data: &impl DataView, cx: &mut Context<'_>) -> bool {
         self.close_link_if_stale(node, cx);
         // A dead node comes here in every run, with nothing left to do.
@@ -212,12 +229,14 @@ impl Cluster {
             self.send_ping(node, data, cx);
             return false;
         }
+        // These PINGs tell the replica my replication offset, which it must reach before it takes over.
         let asked_for_my_place = self.am_master() && self.manual_failover.replica == Some(node);
         if has_link && asked_for_my_place && self.manual_failover.in_progress() {
             self.send_ping(node, data, cx);
             return false;
         }
         let peer = self.view.peer(node);
+        // Any packet proves that the node is alive, so a PONG that waits behind other traffic causes no PFAIL (FD-2).
         let heard = if self.keeps(Rule::AllDataProvesLife) { peer.data_received } else { 0 };
         let silence = (now - peer.ping_sent()).min(now - heard);
         if !pending || silence <= timeout || self.view.flags(node).any(SILENT) {
@@ -239,6 +258,7 @@ impl Cluster {
         let unanswered = peer.ping_sent() != 0 && now - peer.ping_sent() > timeout / 2;
         let silent = now - peer.data_received > timeout / 2;
         let stale = unanswered && silent && self.keeps(Rule::SilentLinksAreRenewed);
+        // The link must be older than the node timeout, or each new link to a dead node would be closed at once.
         if stale && self.links.get(link).is_some_and(|link| now - link.ctime > timeout) {
             self.free_link(link, LinkDown::Stale, cx);
         }

@@ -1,5 +1,9 @@
 //! The candidate's side of an election: when a replica asks for votes, and when it has won.
 //!
+//! A replica whose master is flagged FAIL waits for a delay that grows with its rank, so that the replica with the most
+//! data usually asks first. It then raises the epoch and asks every node for a `vote`. With the votes of a majority of the
+//! masters it goes on to its `promotion`. `advance_election` takes whichever step is due.
+//!
 //! Rules: EL-1 … EL-5, EL-8 … EL-13, EL-21 … EL-24, PK-22, DV-19, DV-20, DV-38, DV-48; the start time is computed in
 //! `election_delay`. Two traps of Redis are kept: the election state survives a win, a demotion and a change of master
 //! (EL-21), and repeated votes of one voter all count (PK-22).
@@ -20,13 +24,13 @@ const MIN_AUTH_TIMEOUT_MS: i64 = 2000;
 pub(crate) struct Candidacy {
     /// `failover_auth_time`: when the election starts or started, in ms.
     pub(crate) time: i64,
-    /// `failover_auth_count`: votes so far.
+    /// `failover_auth_count`: the number of votes received so far.
     pub(crate) votes: u32,
-    /// `failover_auth_sent`: whether votes were asked for.
+    /// `failover_auth_sent`: whether the vote request has been sent.
     pub(crate) sent: bool,
-    /// `failover_auth_rank`: my rank among my master's replicas. `failed_rank` is my master's rank among all failed
-    /// masters (DV-17).
+    /// `failover_auth_rank`: my rank among my master's replicas, where 0 has the most data (EL-10).
     pub(crate) rank: u32,
+    /// My master's rank among all failed masters (DV-17).
     pub(crate) failed_rank: u32,
     /// `failover_auth_epoch`: the epoch of the election.
     pub(crate) epoch: Epoch,
@@ -44,6 +48,8 @@ impl Cluster {
         }
     }
 
+    /// Takes the next step of the election, or emits the reason why there is none. The checks are in the order of the
+    /// rule book, because the first that fails is the reported reason (EL-2 … EL-11).
     #[inline(never)]
     fn advance_election(
         &mut self,
@@ -63,6 +69,7 @@ impl Cluster {
         {
             return self.emit_cannot_failover(why, cx);
         }
+        // There is no state for "no election". The start time of the last one, at first 0, is simply long ago (EL-6).
         let mut auth_age = cx.now_ms - self.candidacy.time;
         if auth_age > self.retry_time() {
             let at_once = self.schedule_election(master, host.data(), cx);
@@ -72,6 +79,7 @@ impl Cluster {
             }
             auth_age = 0;
         }
+        // While I wait, another replica may announce more data than I have, and must then get its turn first (EL-7).
         let waits = !self.candidacy.sent && !self.manual_failover.in_progress();
         if waits && self.keeps(Rule::RankIsKeptUpToDate) {
             self.adjust_election_time(master, host.data(), cx);
@@ -95,6 +103,7 @@ impl Cluster {
         let votes = self.candidacy.votes;
         let needed = self.quorum(Rule::MajorityElects);
         cx.emit(Event::ElectionWon { epoch, votes, needed });
+        // The higher config epoch is what makes every node prefer my claim to that of the old master (EL-20).
         if self.config_epoch() < epoch && self.keeps(Rule::WinnerTakesElectedEpoch) {
             self.set_config_epoch(epoch, rcsim_observe::reason::EpochCause::Election, cx);
         }
@@ -102,12 +111,12 @@ impl Cluster {
         self.promote(cause, host, cx);
     }
 
-    /// The time that a candidate waits for votes, in ms (EL-1).
+    /// Returns how long a candidate waits for votes, in ms (EL-1).
     pub(super) fn auth_timeout(&self) -> i64 {
         (2 * self.node_timeout()).max(MIN_AUTH_TIMEOUT_MS)
     }
 
-    /// The time from the start of an election until the next may be scheduled, in ms (EL-1).
+    /// Returns the time from the start of an election until the next may be scheduled, in ms (EL-1).
     pub(super) fn retry_time(&self) -> i64 {
         if self.keeps(Rule::ElectionsArePaced) { 2 * self.auth_timeout() } else { self.auth_timeout() }
     }
@@ -126,7 +135,8 @@ impl Cluster {
         Some(master)
     }
 
-    /// The time since my master was last heard, in ms. One node timeout is deducted if the time exceeds it (EL-3).
+    /// Returns the time since my master was last heard, in ms. One node timeout is deducted if the time exceeds it, because
+    /// a master must be silent that long before it can be flagged FAIL (EL-3).
     pub(super) fn data_age(&self, data: &impl DataView, clock: Clock) -> i64 {
         let age = data.master_silence_s(clock) * 1000;
         if age > self.node_timeout() { age - self.node_timeout() } else { age }
@@ -144,6 +154,7 @@ impl Cluster {
 
     /// Takes a new epoch and asks all nodes for a vote (EL-9).
     fn ask_for_votes(&mut self, master: NodeIx, manual: bool, data: &impl DataView, cx: &mut Context<'_>) {
+        // A master votes once in each epoch, so only a new epoch can bring new votes.
         if self.keeps(Rule::ElectionTakesNewEpoch) {
             self.current_epoch = self.current_epoch.next();
         }
@@ -175,6 +186,7 @@ impl Cluster {
             return Err(Ignored::InvalidVote);
         }
         self.candidacy.votes += 1;
+        // The votes are compared with the quorum at the end of this turn, without waiting for the cron (EL-12).
         self.deferred.handle_failover = true;
         let votes = self.candidacy.votes;
         let epoch = self.candidacy.epoch;

@@ -1,5 +1,9 @@
 //! Failure detection: PFAIL is one node's suspicion, FAIL is the verdict of a majority of masters.
 //!
+//! Gossip from a master that flags a node becomes a *failure report* about that node. Once I suspect the node myself and
+//! the reports make a majority, `mark_failing_if_needed` sets FAIL and tells everyone. The failed master's
+//! replicas then begin an `election`.
+//!
 //! Rules: FD-1 … FD-17, GS-8, DV-5, DV-32, DV-33, DV-39. The cron sets PFAIL (CR-6.6); only this file sets FAIL. A
 //! failure report older than twice the node timeout never counts.
 
@@ -25,6 +29,8 @@ impl Cluster {
         data: &impl DataView,
         cx: &mut Context<'_>,
     ) {
+        // Some versions keep no reports about a node that is already FAIL, and round the time of the others up to the next
+        // second (DV-33).
         if self.has(Change::ReportsEndOnSeconds) && self.has_failed(subject) {
             return;
         }
@@ -47,6 +53,7 @@ impl Cluster {
     /// Removes a master's failure report, because its gossip no longer flags `subject` (GS-8, FD-4).
     pub(super) fn remove_failure_report(&mut self, subject: NodeIx, reporter: NodeIx, cx: &mut Context<'_>) {
         if self.keeps(Rule::ReportsAreWithdrawn) && self.view.remove_report(subject, reporter) {
+            // The count is not needed, but counting drops the expired reports, which a real server also does here (FD-4).
             self.count_failure_reports(subject, cx.clock);
             cx.emit(Event::FailureReportWithdrawn { subject, reporter });
         }
@@ -66,7 +73,7 @@ impl Cluster {
         self.view.reports().count(subject)
     }
 
-    /// Whether a node's failure reports count: it must be a master, and in some versions own slots (DV-5).
+    /// Returns whether a node's failure reports count: it must be a master, and in some versions own slots (DV-5).
     pub(super) fn counts_as_reporter(&self, node: NodeIx) -> bool {
         self.is_master(node) && (self.view.has_slots(node) || !self.has(Change::ReportsComeFromVoters))
     }
@@ -92,6 +99,7 @@ impl Cluster {
     /// is based only on masters with slots (FD-6, FD-7).
     fn mark_failing_if_needed(&mut self, subject: NodeIx, data: &impl DataView, cx: &mut Context<'_>) {
         let flags = self.view.flags(subject);
+        // The reports of others never suffice: I must have lost contact with the node myself.
         if !flags.any(NodeFlags::PFAIL) || flags.any(NodeFlags::FAIL) {
             return;
         }
@@ -105,11 +113,13 @@ impl Cluster {
         }
         self.set_fail(subject, cx);
         cx.emit(Event::Fail { subject, reports, own_vote, needed });
+        // Receivers set FAIL without a quorum of their own, so the verdict spreads faster than by gossip.
         if self.keeps(Rule::FailIsTold) {
             self.broadcast(Body::Fail(subject), false, data, cx);
         }
     }
 
+    /// Replaces a node's PFAIL flag with FAIL, because of my own quorum or a FAIL message.
     pub(super) fn set_fail(&mut self, subject: NodeIx, cx: &mut Context<'_>) {
         if self.has(Change::FailStartsElection) && self.my_master() == Some(subject) {
             self.deferred.handle_failover = true;
@@ -153,6 +163,7 @@ impl Cluster {
         } else if self.slot_count(node) == 0 {
             FailCleared::MasterWithoutSlots
         } else if age > VALIDITY * self.node_timeout() || !self.keeps(Rule::FailOfOwnerLasts) {
+            // The node still owns its slots although its replicas have had time to take over, so it may serve them again.
             FailCleared::NobodyServesItsSlots
         } else {
             return;

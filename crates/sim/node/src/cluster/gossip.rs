@@ -1,5 +1,9 @@
 //! Writes and reads the gossip section of heartbeats.
 //!
+//! Every PING, PONG and MEET describes a few other nodes as its sender sees them. That is how a node learns of new
+//! members, of PONGs that others have received, and of their suspicions. For the protocol, read
+//! `process_gossip_entry` first; most of the rest only makes the common case fast.
+//!
 //! Rules: GS-1 … GS-14. This is the hot path. An entry about a healthy node reads or writes only that node's status
 //! byte (`view/pulses`); other entries need the full record. Failure reports go on to `failure`.
 
@@ -15,7 +19,7 @@ use crate::drafts::{Drafts, Mentions};
 
 /// How far in the future a gossiped PONG time may lie, in ms (GS-9).
 const FUTURE_TOLERANCE_MS: i64 = 500;
-/// Flags of nodes that are never gossiped (FD-16).
+/// A node with one of these flags is never mentioned in gossip (FD-16).
 const UNSPEAKABLE: NodeFlags = NodeFlags(NodeFlags::HANDSHAKE.0 | NodeFlags::NOADDR.0);
 /// The flags of a node that is suspected or has failed.
 pub(super) const SILENT: NodeFlags = NodeFlags(NodeFlags::PFAIL.0 | NodeFlags::FAIL.0);
@@ -32,11 +36,13 @@ impl Cluster {
             mentions.add(to);
         }
         let known = self.view.len() as usize;
+        // `fresh` counts the nodes that could still be mentioned. It starts without the sender and the receiver (GS-1).
         let mut fresh = known.saturating_sub(2);
         // Gossip covers 10 % of the nodes, unless `cluster-message-gossip-perc` is set (DV-53).
         let percent = self.heartbeats.gossip_percent;
         let share = if self.keeps(Rule::GossipGrows) { self.view.len() * percent / 100 } else { 0 };
         let wanted = (share as usize).max(3).min(fresh);
+        // Picks can repeat or hit a node that is not eligible, so their number is limited instead of their success (GS-2).
         let mut draws = 3 * wanted;
         if drawn.len() < wanted {
             drawn.resize(wanted, 0);
@@ -64,13 +70,14 @@ impl Cluster {
                 }
             }
         }
+        // Suspicions go into every heartbeat, because a majority of reports must arrive before they expire (GS-4).
         if self.pfail_count > 0 && self.keeps(Rule::PfailIsGossiped) {
             self.append_pfail(gossip, drawn, cx.registry);
         }
     }
 
-    /// Slow path for a picked node: adds its gossip entry if it is eligible. Returns whether the pick used up a
-    /// candidate (GS-2).
+    /// Adds the gossip entry of a picked node that the fast path could not handle, if the node is eligible. Returns whether
+    /// the pick used up a candidate (GS-2).
     #[inline(never)]
     fn add_gossip_entry_slow(
         &mut self,
@@ -87,6 +94,7 @@ impl Cluster {
         let entry = match self.view.gossip_entry_if_eligible(node, registry) {
             Some(entry) => Some(entry),
             None if !flags.any(NodeFlags::PFAIL) => return true,
+            // A PFAIL node is skipped here, because `append_pfail` adds it afterwards.
             None if self.keeps(Rule::PfailIsGossiped) || flags.any(UNSPEAKABLE) => return false,
             None => None,
         };
@@ -127,6 +135,8 @@ impl Cluster {
         data: &impl DataView,
         cx: &mut Context<'_>,
     ) {
+        // Nearly all entries only bring a newer PONG time of a healthy node. The view takes those in one tight loop, which
+        // stops at the first entry that needs more.
         let mut entries = gossip.iter();
         self.view.adopt_gossiped_pong_times(
             &mut entries,
@@ -147,11 +157,13 @@ impl Cluster {
         data: &impl DataView,
         cx: &mut Context<'_>,
     ) {
+        // Only a master's gossip changes failure reports (GS-8). Some versions check the role later, in `failure` (DV-5).
         let all_are_heard = self.has(Change::ReportsComeFromVoters) || !self.keeps(Rule::MastersReport);
         let reporter = sender.filter(|sender| all_are_heard || self.counts_as_reporter(*sender));
         self.view.prefetch_subjects(reporter, entries.clone(), cx.registry);
         while let Some(entry) = entries.next() {
             let card = cx.registry.card_of(entry.card);
+            // Gossip carries times in whole seconds (GS-7).
             let pong_received = i64::from(entry.pong_received) * 1000;
             let is_old =
                 !card.flags.any(SILENT) && self.view.is_redundant_pong(card.node, entry.pong_received);
@@ -166,12 +178,12 @@ impl Cluster {
         }
     }
 
-    /// The node whose gossip entries are ignored: myself in some versions, otherwise none.
+    /// Returns the node whose gossip entries are ignored: myself in some versions, otherwise none.
     fn ignored_gossip_subject(&self) -> Option<NodeIx> {
         self.has(Change::NoGossipAboutReceiver).then_some(self.me())
     }
 
-    /// The latest gossiped PONG time that is believed, in Unix ms; later times lie too far in the future (GS-9).
+    /// Returns the latest gossiped PONG time that is believed, in Unix ms; later times lie too far in the future (GS-9).
     fn max_credible_pong_ms(&self, clock: Clock) -> i64 {
         if self.keeps(Rule::NoPongOfTheFuture) {
             self.cached_clock(clock).cached_ms + FUTURE_TOLERANCE_MS
@@ -188,6 +200,8 @@ impl Cluster {
         }
     }
 
+    /// Applies one gossip entry: adds an unknown node, or updates the failure report, the PONG time and the address of a
+    /// known one (GS-8 … GS-11). `reporter` is the sender if its gossip may change failure reports.
     fn process_gossip_entry(
         &mut self,
         sender: Option<NodeIx>,
@@ -199,6 +213,7 @@ impl Cluster {
     ) {
         let Card { node, flags, .. } = card;
         if !self.view.knows(node) {
+            // Only a known sender may introduce nodes (GS-11).
             if sender.is_some() {
                 self.add_node_from_gossip(card, cx);
             }
@@ -214,8 +229,8 @@ impl Cluster {
                 self.remove_failure_report(node, reporter, cx);
             }
         }
-        // Live failure reports keep a gossiped PONG time from being adopted (FD-4), and in some versions my own flags
-        // do (DV-101).
+        // Another node's PONG saves me a PING, but only if nobody doubts the node: a pending PING or a live failure report
+        // keeps the gossiped time from being adopted (GS-9), and in some versions my own flags do (DV-101).
         let needs_own_pong = self.has(Change::SilentNodesNeedOwnPong)
             && self.view.flags(node).any(SILENT | NodeFlags::MEET | NodeFlags::HANDSHAKE);
         if !silent

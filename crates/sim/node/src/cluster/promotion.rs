@@ -1,5 +1,8 @@
 //! Role changes: promotion to master, switching to a master, and the lists of each master's replicas.
 //!
+//! A failover ends here. The winner of an election runs `promote`. When its claim reaches the old master and
+//! the other replicas, they run `become_replica_of`.
+//!
 //! Rules: EL-18 … EL-20, PK-14, RM-3 (MIGRATE_TO), RP-25, RP-27, SO-9. A node that owns slots never becomes a replica
 //! (IV-6).
 
@@ -43,6 +46,7 @@ impl Cluster {
         }
         let me = self.me();
         self.set_node_as_master(me);
+        // Writes of the old master that have not arrived by now are lost (EL-19).
         host.stop_replication(self, cx);
         let slots: Vec<Slot> = self.view.peer(old_master).slots.iter().collect();
         self.assign_slots(&slots, Some(me), BindCause::Promotion, cx);
@@ -50,17 +54,20 @@ impl Cluster {
         let count = slots.len() as u32;
         cx.emit(Event::Promoted { cause, old_master: Some(old_master), epoch, slots: count });
         self.update_state(cx);
+        // nodes.conf is saved before the others hear of the promotion, so that a crash cannot undo what they have been told.
         if self.keeps(Rule::PromotionIsDurable) && self.has(Change::SavesWaitForTurnEnd) {
             self.deferred.save_durably();
         } else if self.keeps(Rule::PromotionIsDurable) {
             self.save_config(true, cx);
         }
+        // The PONG carries my new slots and config epoch, so nobody has to wait for the next heartbeat.
         if self.keeps(Rule::PromotionIsTold) && self.has(Change::RolesAreAnnounced) {
             self.schedule_announcement();
         } else if self.keeps(Rule::PromotionIsTold) {
             self.broadcast_pong(host.data(), cx);
         }
         if !self.keeps(Rule::PromotionIsDurable) {
+            // With that safeguard switched off, the announcement leaves before the save.
             cx.effects.flush();
             self.deferred.save();
         }
@@ -72,6 +79,7 @@ impl Cluster {
             let foreign = self.verify_slots_with_keys(host.data(), cx);
             host.delete_slots(&foreign, cx);
         }
+        // The old master may have been exporting slots. Their keys are mine only if I have got the slots too.
         let exported = host.take_master_export().without(&self.view.peer(self.me()).slots);
         if !exported.is_empty() {
             host.delete_slots(&exported.iter().collect::<Vec<_>>(), cx);
@@ -122,6 +130,7 @@ impl Cluster {
         }
         cx.emit(Event::Reconfigured { master, was_master, cause });
         let address = self.client_address(master, cx);
+        // Within its shard a node can offer the replication history that it has, and may get a partial resync.
         let resync = if leaves_shard && self.has(Change::NewShardSyncsFully) {
             Resync::Full
         } else if was_master {

@@ -1,5 +1,8 @@
 //! The voter's side of an election: the checks before a master grants its vote.
 //!
+//! `check_vote_request` lists the checks, and `grant_vote` gives the vote. No message says "refused",
+//! so the candidate learns of it only when its election times out.
+//!
 //! Rules: EL-14 … EL-17, DV-41 … DV-43. A master votes once per epoch, and syncs the vote to disk before sending it
 //! (LP-4; the exception is LP-10). It ignores the candidate's offset, and the master named in the request (EL-15).
 
@@ -24,6 +27,7 @@ impl Cluster {
             Ok(master) => self.grant_vote(candidate, master, request, data, cx),
             Err(why) => {
                 cx.emit(Event::VoteDenied { candidate, why });
+                // Some versions tell a candidate with an outdated claim who owns the slot now.
                 if let VoteDenied::SlotEpoch { slot, .. } = why
                     && self.has(Change::RefusedLearnOwners)
                     && let Some(owner) = self.slots.owner(slot)
@@ -61,11 +65,13 @@ impl Cluster {
         Ok(())
     }
 
-    /// Checks 2 and 3: the request's epoch is not older than mine, and I have not yet voted in it.
+    /// Checks 2 and 3: the request's epoch is not older than mine, and I have not yet voted in it. Since any two majorities
+    /// share a voter, this keeps two candidates from winning the same epoch.
     fn check_request_epoch(&self, request: &Header) -> Result<(), VoteDenied> {
         if self.keeps(Rule::NoVoteInThePast) && request.current_epoch < self.current_epoch {
             return Err(VoteDenied::OldEpoch { request: request.current_epoch, current: self.current_epoch });
         }
+        // My epoch was already raised to that of the request, when the packet arrived.
         if self.keeps(Rule::OneVotePerEpoch) && self.last_vote_epoch == self.current_epoch {
             return Err(VoteDenied::AlreadyVoted { epoch: self.last_vote_epoch });
         }
@@ -84,8 +90,8 @@ impl Cluster {
         if may_be_replaced { Ok(master) } else { Err(VoteDenied::MasterUp) }
     }
 
-    /// Check 5: I have not voted for a replica of this master within two node timeouts. This applies to manual
-    /// failovers too, but not in every version (DV-41).
+    /// Check 5: I have not voted for a replica of this master within two node timeouts, which gives the last winner time to
+    /// announce itself. This applies to manual failovers too, but not in every version (DV-41).
     fn check_no_recent_vote(&self, master: NodeIx, clock: Clock) -> Result<(), VoteDenied> {
         let throttle = 2 * self.node_timeout();
         let age = clock.now_ms - self.view.peer(master).details().voted_time;
@@ -94,7 +100,8 @@ impl Cluster {
         if too_soon { Err(VoteDenied::TooSoon { wait_ms: throttle - age }) } else { Ok(()) }
     }
 
-    /// Check 6: no slot that the candidate claims has an owner with a newer config epoch.
+    /// Check 6: no slot that the candidate claims has an owner with a newer config epoch. Otherwise a replica with an
+    /// outdated view could win, and take those slots back with its new epoch.
     fn check_slot_claims(&self, request: &Header) -> Result<(), VoteDenied> {
         if !self.keeps(Rule::NoVoteForOldClaims) {
             return Ok(());
@@ -120,6 +127,8 @@ impl Cluster {
         self.last_vote_epoch = self.current_epoch;
         self.view.peer_mut(master).details_mut().voted_time = cx.now_ms;
         let answered = self.send_to(candidate, Body::AuthAck, data, cx);
+        // The save is deferred, but the vote leaves only after it (LP-4). A voter that forgot its vote in a crash could vote
+        // twice in one epoch.
         if self.keeps(Rule::VoteIsDurable) {
             self.deferred.save_durably();
         } else {

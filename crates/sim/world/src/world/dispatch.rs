@@ -1,4 +1,8 @@
-//! Passes each event of the queue to the part that handles it.
+//! The body of the event loop: passes each event of the queue to the part that handles it.
+//!
+//! The engine pops the events in the order of their virtual time, and calls `handle` for each. A part reacts by changing
+//! its state and scheduling later events, and nothing else happens in a run. The frequent events have functions that are
+//! never inlined, which keeps the loop itself small.
 
 use rcsim_devices::{Delivery, NetworkEvent, What};
 use rcsim_engine::{EventHandler, Nanos};
@@ -18,14 +22,17 @@ impl EventHandler for World {
 
     #[inline(always)]
     fn handle(&mut self, now: Nanos, event: WorldEvent, schedule: &mut Schedule) {
+        // Debug builds compare the caches of the parts with a recount from time to time.
         if cfg!(debug_assertions) {
             self.recount_if_due();
         }
+        // Prefetching only warms the processor's cache; it has no effect on the simulation.
         if self.hosts.needs_prefetching() {
             self.hosts.prefetch_next_messages(&self.io, schedule);
         }
         match event {
             WorldEvent::Network(event) => self.handle_network_event(event, schedule),
+            // An `incarnation` counts restarts, so that an event which was scheduled for an earlier process is ignored.
             WorldEvent::Process { place, incarnation, wakeup: Wakeup::Cron } => {
                 self.run_cron_tick(place, incarnation, schedule)
             }
@@ -76,7 +83,7 @@ impl EventHandler for World {
 }
 
 impl World {
-    /// Splits the world into the list of faults and the parts that faults and programs act on.
+    /// Borrows the list of faults separately from the parts that faults and programs act on, so that both can change.
     pub(super) fn split_into_parts<'a>(
         &'a mut self,
         schedule: &'a mut Schedule,
@@ -148,6 +155,7 @@ impl World {
         }
     }
 
+    /// Hands what the network has delivered to the node, client, terminal or real server that runs on the host.
     #[inline(never)]
     fn deliver_to_host(&mut self, delivery: Delivery<Payload>, schedule: &mut Schedule) {
         match self.io.directory.role(delivery.host) {
