@@ -206,7 +206,7 @@ fn times(number: &str, factor: u64) -> Option<u64> {
     let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
     let scale = 10_u128.checked_pow(fraction.len().try_into().ok()?)?;
     let product = format!("{whole}{fraction}").parse::<u128>().ok()?.checked_mul(factor.into())?;
-    u64::try_from(product / scale).ok().filter(|_| product % scale == 0)
+    if product % scale == 0 { u64::try_from(product / scale).ok() } else { None }
 }
 
 /// The number at the start of `text`, multiplied by the factor of its unit; `None` for an unknown unit, an overflow, or a

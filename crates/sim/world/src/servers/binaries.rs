@@ -231,7 +231,7 @@ impl Binaries {
     }
 
     /// Adds to [`BinaryReport::omissions`].
-    pub(crate) fn note_omission(&mut self, place: Place, at: Nanos, (kind, text): (OmissionKind, String)) {
+    pub(crate) fn note_omission(&mut self, place: Place, at: Nanos, kind: OmissionKind, text: String) {
         self.omissions.push(Omission::new(self.nodes[place.index()].name.clone(), at.0, kind, text));
     }
 

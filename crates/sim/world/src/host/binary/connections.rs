@@ -103,7 +103,7 @@ impl Connections {
         cx: &mut HostContext<'_>,
     ) -> Result<Option<Input>, BinaryError> {
         if let What::Accepted { port, from } = what {
-            return self.accept(conn, (port, from), server, quirks, cx).map(|()| None);
+            return self.accept(conn, port, from, server, quirks, cx).map(|()| None);
         }
         let Some(&socket) = self.sockets.get(&(conn, end)) else { return Ok(None) };
         let connection = self.by_socket.get_mut(&socket).expect("both tables have each connection");
@@ -121,7 +121,7 @@ impl Connections {
                 if connection.peer == Peer::MayLag {
                     connection.peer = Peer::HasAnswered;
                 }
-                Input::Data(socket, self.bytes_of_message(socket, (conn, end), payload, cx))
+                Input::Data(socket, self.bytes_of_message(socket, conn, end, payload, cx))
             }
             What::Closed(why) | What::ConnectFailed(why) => match why {
                 Ended::Finished => connection.finish(socket, quirks, cx),
@@ -135,7 +135,8 @@ impl Connections {
     fn accept(
         &mut self,
         conn: ConnId,
-        (port, from): (u16, HostIx),
+        port: u16,
+        from: HostIx,
         server: &mut InspectedServer,
         quirks: &mut Quirks,
         cx: &mut HostContext<'_>,
@@ -173,7 +174,8 @@ impl Connections {
     fn bytes_of_message(
         &mut self,
         socket: SocketId,
-        (conn, end): (ConnId, End),
+        conn: ConnId,
+        end: End,
         payload: Payload,
         cx: &mut HostContext<'_>,
     ) -> Vec<u8> {

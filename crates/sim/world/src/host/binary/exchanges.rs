@@ -43,8 +43,9 @@ impl OpenExchanges {
     }
 
     pub(super) fn note_reply(&mut self, socket: SocketId, reply: &Reply, cx: &mut HostContext<'_>) {
-        let Some(waiting) = self.0.get_mut(&socket).filter(|_| !matches!(reply, Reply::Push(_))) else {
-            return cx.transcribe(|_| Act::Reply(reply.clone()));
+        let waiting = match self.0.get_mut(&socket) {
+            Some(waiting) if !matches!(reply, Reply::Push(_)) => waiting,
+            _ => return cx.transcribe(|_| Act::Reply(reply.clone())),
         };
         let place = cx.place();
         let now = cx.now();

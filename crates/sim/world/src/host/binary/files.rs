@@ -370,7 +370,10 @@ fn read<'a>(path: &str, machine: &'a Machine) -> Option<&'a [u8]> {
 }
 
 fn disk_of<'a>(path: &str, machine: &'a Machine) -> &'a Disk {
-    machine.config_volume.as_ref().filter(|_| is_config_path(path)).map_or(&machine.disk, |it| it.disk())
+    match &machine.config_volume {
+        Some(volume) if is_config_path(path) => volume.disk(),
+        _ => &machine.disk,
+    }
 }
 
 fn writable_disk<'a>(path: &str, machine: &'a mut Machine) -> Result<&'a mut Disk, FileError> {

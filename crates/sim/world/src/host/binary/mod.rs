@@ -40,7 +40,8 @@ use rcsim_node::ConnectionId;
 use rcsim_observe::circumstances::BlockCause;
 use rcsim_observe::{Event, NodeView, StoredValue};
 use rcsim_process_api::{
-    Binary, BinaryError, Exit, FileRequest, Input, Launch, Output, Query, SocketId, Task, Tuning, Wait,
+    Binary, BinaryError, Exit, FileRequest, Input, Launch, Output, Query, RequestId, SocketId, Task, Tuning,
+    Wait,
 };
 use rcsim_protocol::{Command, Series, Settings};
 use rcsim_scenario::{ConfigFile, Session};
@@ -314,7 +315,8 @@ impl HostedBinary {
         }
         has_answers |= self.connections.pass_console_commands(&mut self.server, cx);
         has_answers |= self.connections.pass_session_commands(&mut self.server, cx);
-        Ok(Some(wait?).filter(|_| !has_answers && cx.machine.has_process()))
+        let wait = wait?;
+        Ok(if !has_answers && cx.machine.has_process() { Some(wait) } else { None })
     }
 
     /// Carries out an output of the server, and returns its answer if that takes no time.
@@ -356,17 +358,7 @@ impl HostedBinary {
                 self.connections.close(socket, cx);
             }
             Output::File(request, task, operation) => {
-                if task == Task::MainThread {
-                    self.is_writing = matches!(operation, FileRequest::Write { .. });
-                    if let FileRequest::Sync { file } = operation {
-                        let file = self.disk_requests.kind_of(file, self.server.current_settings());
-                        cx.machine.long_blocks.begin(BlockCause::Fsync(file));
-                    }
-                }
-                self.disk_requests.transcribe(&operation, cx);
-                self.disk_requests.follow_aof(&operation, self.server.current_settings(), cx);
-                let progress = self.disk_requests.start(request, task, operation, &mut self.quirks, cx);
-                return Ok(self.answer_of_disk(progress, cx));
+                return Ok(self.start_file_request(request, task, operation, cx));
             }
             Output::Resolve(request, name) => {
                 return Ok(Some(Input::Resolved(request, cx.io.registry.ip_of_name(&name))));
@@ -391,6 +383,27 @@ impl HostedBinary {
             }
         }
         Ok(None)
+    }
+
+    /// Passes a file operation to the disk, and returns its answer if that takes no time.
+    fn start_file_request(
+        &mut self,
+        request: RequestId,
+        task: Task,
+        operation: FileRequest,
+        cx: &mut HostContext<'_>,
+    ) -> Option<Input> {
+        if task == Task::MainThread {
+            self.is_writing = matches!(operation, FileRequest::Write { .. });
+            if let FileRequest::Sync { file } = operation {
+                let file = self.disk_requests.kind_of(file, self.server.current_settings());
+                cx.machine.long_blocks.begin(BlockCause::Fsync(file));
+            }
+        }
+        self.disk_requests.transcribe(&operation, cx);
+        self.disk_requests.follow_aof(&operation, self.server.current_settings(), cx);
+        let progress = self.disk_requests.start(request, task, operation, &mut self.quirks, cx);
+        self.answer_of_disk(progress, cx)
     }
 
     /// The settings of the server, with the changes of CONFIG SET.
@@ -418,8 +431,8 @@ impl HostedBinary {
             self.disk_requests.check_aof(self.server.current_settings(), cx);
             // A slowed server waits between the iteration that queues a broadcast and the one that sends it.
             if cx.machine.slow_loops.is_empty() {
-                for omission in self.server.check_omissions() {
-                    cx.io.binaries.note_omission(cx.place(), cx.now(), omission);
+                for (kind, text) in self.server.check_omissions() {
+                    cx.io.binaries.note_omission(cx.place(), cx.now(), kind, text);
                 }
             }
         } else {
