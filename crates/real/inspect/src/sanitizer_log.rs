@@ -21,7 +21,7 @@ pub(crate) struct SanitizerLog {
 /// A frame in the server's own code.
 #[derive(Clone, Debug)]
 struct Frame {
-    /// Its name, or else its offset.
+    /// The name of the function, or its offset if the name is unknown.
     function: String,
     /// The offset in the file, such as `+0x129c`.
     offset: String,

@@ -60,7 +60,7 @@ pub struct InspectedServer {
 /// Everything that is known about the process.
 #[derive(Clone, Debug)]
 struct Inspectors {
-    /// Its settings follow CONFIG SET.
+    /// How the process was started. The settings in here follow CONFIG SET.
     start: Start,
     log: LineSplitter,
     cluster: ClusterInspector,

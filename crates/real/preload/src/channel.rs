@@ -135,9 +135,9 @@ pub struct CounterSpans {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(C)]
 pub struct Span {
-    /// Its address; in the channel, minus the address of the entry point.
+    /// The address of the part. In the channel, it is relative to the address of the entry point.
     pub offset: i64,
-    /// Its length in bytes.
+    /// The length of the part, in bytes.
     pub length: usize,
 }
 
@@ -452,7 +452,8 @@ pub mod request {
     /// `sendmsg` on a Unix socket; EAFNOSUPPORT on other files. The arguments are those of `send`, and then the lengths of
     /// the address and of the control data, which precede the bytes in the buffer.
     pub const SEND_MESSAGE: i64 = -46;
-    /// The same for `recvmsg`. The arguments are those of `readv`, the flags, and the `msghdr` or null.
+    /// `recvmsg` on a Unix socket; EAFNOSUPPORT on other files. The arguments are those of `readv`, the flags, and the
+    /// `msghdr` or null.
     pub const RECEIVE_MESSAGE: i64 = -47;
     /// Waits until the child of `vfork` with the ID in argument 0 has called `execve`, or has ended.
     pub const AWAIT_EXEC: i64 = -20;

@@ -20,11 +20,11 @@ pub struct ChildProcess {
 /// The standard streams of a program.
 #[derive(Debug)]
 pub struct Pipes {
-    /// Its standard input.
+    /// The child's standard input.
     pub input: ChildStdin,
-    /// Its standard output.
+    /// The child's standard output.
     pub output: ChildStdout,
-    /// Its standard error.
+    /// The child's standard error.
     pub errors: ChildStderr,
 }
 
@@ -37,7 +37,7 @@ impl ChildProcess {
         ChildProcess::start_with(program, arguments, &[])
     }
 
-    /// The same with further environment variables.
+    /// Starts a program like [`ChildProcess::start`], with further environment variables.
     ///
     /// # Errors
     /// The operating system cannot start it.
@@ -63,7 +63,7 @@ impl ChildProcess {
         );
         let mut running = running();
         let mut child = command.spawn()?;
-        // It fails if the program has ended already.
+        // Joining the job fails if the program has ended already.
         #[cfg(windows)]
         let job = crate::job::enclose(&child).ok();
         running.push(child.id());

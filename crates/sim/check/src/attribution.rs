@@ -37,7 +37,7 @@ pub(crate) struct Attributor {
     received: u64,
     /// For an invariant, the first reason why it could be neither confirmed nor refuted.
     doubts: LiteMap<&'static str, String>,
-    /// The same for doubts that come from a guessed or hidden event of a server binary.
+    /// For an invariant, the first doubt that comes from a guessed or hidden event of a server binary.
     guesses: LiteMap<&'static str, String>,
 }
 

@@ -20,17 +20,17 @@ pub use releases::{Presence, ReleaseRanges, Trials};
 /// A bug, or a property that users take for a bug.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Bug {
-    /// Its ID, such as `EL-05` or `silent-bitfield`.
+    /// The bug's ID, such as `EL-05` or `silent-bitfield`.
     pub id: &'static str,
-    /// Its other names.
+    /// The bug's other names.
     pub aliases: Vec<&'static str>,
     /// A short description.
     pub title: &'static str,
-    /// Its heading in `docs/catalogue/known-weaknesses.md`, if it is a known weakness.
+    /// The bug's heading in `docs/catalogue/known-weaknesses.md`, if it is a known weakness.
     pub topic: Option<&'static str>,
-    /// Its description in Markdown, with links relative to `docs/catalogue`; may be empty.
+    /// The bug's description in Markdown, with links relative to `docs/catalogue`; may be empty.
     pub text: &'static str,
-    /// Its effect in a few words, for the tables of `upstream/README.md`.
+    /// The bug's effect in a few words, for the tables of `upstream/README.md`.
     pub effect: Option<&'static str>,
     /// The fix and the evidence for it, in words.
     pub fix: &'static str,
@@ -101,7 +101,7 @@ pub struct BugReport {
 pub enum UpstreamState {
     /// No report is known.
     Untold,
-    /// It has been reported.
+    /// The bug has been reported.
     Known,
     /// A pull request is open.
     FixProposed,
@@ -114,13 +114,13 @@ pub enum UpstreamState {
 /// What a bug does to a server, gravest first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Harm {
-    /// It leaks memory contents.
+    /// The server leaks memory contents.
     Leak,
-    /// It stops answering.
+    /// The server stops answering.
     Hang,
-    /// It crashes or exits.
+    /// The server crashes or exits.
     Crash,
-    /// It keeps running, but loses data or disturbs the service.
+    /// The server keeps running, but loses data or disturbs the service.
     Other,
 }
 
@@ -160,12 +160,12 @@ pub fn bug(name: &str) -> Option<&'static Bug> {
 }
 
 impl Bug {
-    /// Its ID, and then its aliases.
+    /// The bug's ID, and then its aliases.
     pub fn names(&self) -> impl Iterator<Item = &'static str> {
         [self.id].into_iter().chain(self.aliases.iter().copied())
     }
 
-    /// Its ID for readers: a weakness has the prefix `W-`, which tells it from the rule with the same ID.
+    /// The bug's ID for readers: a weakness has the prefix `W-`, which tells it from the rule with the same ID.
     pub fn code(&self) -> String {
         format!("{}{}", if self.is_weakness() { "W-" } else { "" }, self.id)
     }

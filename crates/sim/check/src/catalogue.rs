@@ -30,9 +30,9 @@ impl Cost {
 /// The description of an invariant, and the events that its checker needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct InvariantInfo {
-    /// Its id, such as `S9` or `L4`.
+    /// The invariant's id, such as `S9` or `L4`.
     pub id: &'static str,
-    /// Its name.
+    /// The invariant's name.
     pub name: &'static str,
     /// Safety or liveness.
     pub kind: FindingKind,
@@ -54,9 +54,9 @@ pub struct InvariantInfo {
     pub effect: &'static str,
     /// The events from which `rcsim explain` starts.
     pub evidence: Evidence,
-    /// Its heading in `docs/catalogue/invariants.md`, which others may share.
+    /// The invariant's heading in `docs/catalogue/invariants.md`, which others may share.
     pub section: &'static str,
-    /// Its paragraphs on that page, in Markdown, without its id and name.
+    /// The invariant's paragraphs on that page, in Markdown, without its id and name.
     pub manual: &'static str,
 }
 
@@ -65,9 +65,9 @@ pub struct InvariantInfo {
 pub enum Scope {
     /// One node keeps or breaks it alone, or two nodes with the same data. It is judged even if other nodes are hidden.
     SingleNodes,
-    /// It needs the state of every member.
+    /// The invariant needs the state of every member.
     AllMembers,
-    /// It judges the replies of server binaries to the timeline. A run without those has no outcome for it.
+    /// The invariant judges the replies of server binaries to the timeline. A run without those has no outcome for it.
     BinaryReplies,
 }
 

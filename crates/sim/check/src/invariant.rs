@@ -102,7 +102,7 @@ pub(crate) trait Invariant: Described + ForkInvariant + Send {
         false
     }
 
-    /// Its next deadline, in ns.
+    /// The invariant's next deadline, in ns.
     fn due_ns(&self, _facts: &Facts) -> Option<u64> {
         None
     }

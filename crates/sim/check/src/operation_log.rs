@@ -46,7 +46,7 @@ pub struct Outcomes {
 pub(crate) struct SlotGroup<'a> {
     slots: Range<usize>,
     pub(crate) operations: Cow<'a, [Operation]>,
-    /// Their indexes in the log; empty if the group is the whole log.
+    /// The indexes of the operations in the log; empty if the group is the whole log.
     indexes: Vec<usize>,
 }
 
@@ -71,7 +71,7 @@ impl OperationLog {
         &self.unpacked
     }
 
-    /// The same, for adding operations.
+    /// The operations that are not packed, for adding more.
     #[inline]
     pub fn unpacked_mut(&mut self) -> &mut Vec<Operation> {
         &mut self.unpacked

@@ -44,7 +44,7 @@ struct AcknowledgedWrites {
 struct Read<'a> {
     operation: &'a Operation,
     index: usize,
-    /// Its index in the table of keys.
+    /// The index of the read's key in the table of keys.
     key: usize,
     saw: ReadResult<'a>,
 }
@@ -86,7 +86,7 @@ fn find_among(
                 ..AcknowledgedWrites::default()
             });
             let saw = match (kind, outcome) {
-                // It has all writes that ended before it, and the others ended after it began.
+                // This read has all writes that ended before it, and the others ended after it began.
                 (OperationKind::Get, OperationOutcome::Read(number))
                     if number.unwrap_or(0) >= about.newest() && operation.invoked_ns < operation.ended_ns =>
                 {

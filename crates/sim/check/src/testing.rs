@@ -519,7 +519,7 @@ pub(crate) fn promoted(cause: PromotionCause, old_master: u32, epoch: u64) -> Ev
     Event::Promoted { cause, old_master: Some(node(old_master)), epoch: Epoch(epoch), slots: 5461 }
 }
 
-/// These slots, for an event.
+/// Converts slot numbers to the form that events have.
 pub(crate) fn moved_slots(numbers: impl IntoIterator<Item = u16>) -> MovedSlots {
     MovedSlots(numbers.into_iter().map(|number| Slot::new(number).expect("a slot")).collect())
 }

@@ -60,7 +60,7 @@ pub struct FailureReason {
 /// Operations that are overdue.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Unanswered {
-    /// Their number.
+    /// The number of overdue operations.
     pub count: u64,
     /// Whether they were sent. The others never started, because they were due behind operations without a reply.
     pub is_sent: bool,

@@ -13,7 +13,7 @@ pub(crate) const GROUP_EXISTS: &str = "BUSYGROUP";
 pub(crate) struct PlannedOperation {
     /// The number of its (first) key.
     pub(crate) number: u32,
-    /// Its (first) key.
+    /// The key of the operation, or the first if it has several.
     pub(crate) key: Arc<str>,
     /// The slot of all its keys.
     pub(crate) slot: Slot,

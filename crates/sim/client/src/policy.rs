@@ -61,7 +61,8 @@ impl AuthCommand {
 /// The pauses before retries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Backoff {
-    /// It doubles with each retry. Its upper half is random, so that clients that failed together do not retry together.
+    /// The pause doubles with each retry. Its upper half is random, so that clients that failed together do not retry
+    /// together.
     Doubling {
         /// The longest pause before the first retry, in ns.
         first_ns: u64,

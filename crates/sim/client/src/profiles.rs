@@ -9,7 +9,7 @@ use crate::policy::{AuthCommand, Backoff, MapSource, Moved, Policy, ReadFrom};
 /// A named policy.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Profile {
-    /// Its name in scenarios.
+    /// The profile's name in scenarios.
     pub name: &'static str,
     /// The version of the library that it describes.
     pub version: &'static str,

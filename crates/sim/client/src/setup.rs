@@ -12,7 +12,7 @@ use crate::workload::BLOCK_MS;
 pub struct ClientSetup {
     /// The client's index in the run, which is part of every operation.
     pub index: u32,
-    /// Its name in the scenario.
+    /// The client's name in the scenario.
     pub name: Arc<str>,
     /// The nodes to ask for the first slot map, in this order; at least one.
     pub seeds: Vec<SocketAddr>,

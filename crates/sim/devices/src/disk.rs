@@ -167,7 +167,7 @@ impl Disk {
         self.install_file(name, FileContent::from(content));
     }
 
-    /// The same with contents that are made when they are needed first.
+    /// Adds a durable file like [`Disk::install`], but makes its contents only when they are first needed.
     pub fn install_lazily(&mut self, name: &str, document: impl Document) {
         self.install_file(name, FileContent::padded(Arc::new(document), 0));
     }
@@ -357,7 +357,7 @@ impl Disk {
     pub fn fsync(&mut self, now: Nanos, name: &str) -> Result<FsyncAnswer, FileError> {
         let file = self.inode(name)?;
         let mut sync = self.files.get_mut(&file).expect("a name leads to a file").start_sync();
-        // It must also wait for earlier fsyncs of the same data.
+        // This fsync must also wait for earlier fsyncs of the same data.
         let earlier = self.pending.values().filter(|it| it.fate == Fate::Honest);
         for (_, earlier) in earlier.filter_map(|it| it.file.as_ref()).filter(|(other, _)| *other == file) {
             sync.include(earlier);

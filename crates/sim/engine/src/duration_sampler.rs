@@ -120,7 +120,7 @@ impl DurationSampler {
         }
     }
 
-    /// The same, for the kinds that are not the default of the network, too.
+    /// Samples a duration of any kind. `sample` inlines only the kind that is the network's default.
     #[inline(never)]
     fn sample_any(&self, bits: u64) -> Span {
         match self {

@@ -2,7 +2,7 @@
 //!
 //! **This crate is internal to `rcsim`.** Only the items that `rcsim` re-exports are stable.
 //!
-//! The engine does not know what events mean. A [`EventHandler`] handles one event at a time and schedules more; the
+//! The engine does not know what events mean. An [`EventHandler`] handles one event at a time and schedules more; the
 //! [`Engine`] calls it in the exact order of (time, sequence). Everything is plain data, so an engine whose world is
 //! `Clone` can be forked at any event.
 //!

@@ -43,7 +43,7 @@ struct SortKey {
     place: u32,
 }
 
-/// The same in the front, where events of one time stand in the order of their sequence numbers.
+/// The key of an event in the front. It needs no sequence number, because events of one time stand there in that order.
 #[derive(Clone, Copy, Debug)]
 struct FrontKey {
     at: Nanos,

@@ -114,7 +114,8 @@ fn element(bytes: &[u8]) -> Option<(Bytes, usize)> {
         }
         0xe0..0xf0 => string(2, usize::from(first & 0x0f) << 8 | usize::from(*bytes.get(1)?)),
         0xf0 => string(5, u32::from_le_bytes(bytes.get(1..5)?.try_into().ok()?) as usize),
-        // Not a table indexed by `first - 0xf1`: Rust 1.94 miscompiles that for arm64 with link-time optimisation.
+        // These arms must not become a table indexed by `first - 0xf1`: Rust 1.94 miscompiles that for arm64 with link-time
+        // optimisation.
         0xf1 => integer(2),
         0xf2 => integer(3),
         0xf3 => integer(4),

@@ -3,7 +3,8 @@
 //! **This crate is internal to `rcsim`.** Only the items that `rcsim` re-exports are stable.
 //!
 //! Start at [`Node`], which states the contract with the caller. A node consists of four parts, each a folder and a type
-//! with private state. Each file's header names the rules that the file implements (`docs/rules`).
+//! with private state. Each file's header names the rules that the file implements (`docs/rules`). To follow a failover,
+//! read `cron`, `gossip`, `failure`, `election`, `vote` and `promotion` in `cluster`.
 //!
 //! | part | content | calls upward through |
 //! |---|---|---|

@@ -98,8 +98,8 @@ impl fmt::Debug for HostText {
 /// The address of a node as its peers know it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct NodeAddress {
-    /// Its IP address, or the text that it announces instead; `None` while unknown, and after an id mismatch wiped it (rules
-    /// HS-7, HS-10).
+    /// The node's IP address, or the text that it announces instead; `None` while unknown, and after an id mismatch wiped
+    /// it (rules HS-7, HS-10).
     pub ip: Option<NodeHost>,
     /// Client port; 0 while unknown.
     pub port: u16,

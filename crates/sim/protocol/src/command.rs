@@ -36,7 +36,7 @@ impl Command {
         draft.finish().expect("a command has at least a name")
     }
 
-    /// The same as [`Command::new`], but faster, and long words are copied only once.
+    /// Builds a command like [`Command::new`], but faster, and long words are copied only once.
     pub fn from_slices(words: &[&[u8]]) -> Command {
         assert!(!words.is_empty(), "a command has at least a name");
         let first = TABLE + (words.len() + 1) * ENTRY;
@@ -73,7 +73,7 @@ impl Command {
         self
     }
 
-    /// Its name, as sent.
+    /// The command's name, as sent.
     #[inline]
     pub fn name(&self) -> &[u8] {
         self.slice(0)
@@ -123,7 +123,7 @@ impl Command {
         self.words().for_each(|word| bulk('$', &[word], bytes));
     }
 
-    /// Its length as a RESP array of bulk strings, in bytes: what it adds to a replication offset (rule RP-3).
+    /// The command's length as a RESP array of bulk strings, in bytes: what it adds to a replication offset (rule RP-3).
     #[inline]
     pub fn resp_len(&self) -> u64 {
         u64::from_le_bytes(*self.0.first_chunk().expect("the buffer begins with the length"))

@@ -63,9 +63,9 @@ pub struct Asked<T> {
 /// The meaning of a reply.
 #[derive(Clone, Debug)]
 pub enum Paired<T> {
-    /// It is the last or only reply to this command.
+    /// This is the last or only reply to this command.
     Complete(Asked<T>),
-    /// It confirms one of several channels.
+    /// The reply confirms one of several channels.
     Partial,
     /// The server has sent it by itself: a message, an invalidation or a line of MONITOR.
     Pushed,
@@ -172,7 +172,7 @@ impl<T> Conversation<T> {
         &self.waiting
     }
 
-    /// The same, to change their notes, or to give up on them.
+    /// The commands without a reply, so that the caller can change their notes or give up on them.
     pub fn waiting_mut(&mut self) -> &mut VecDeque<Asked<T>> {
         &mut self.waiting
     }

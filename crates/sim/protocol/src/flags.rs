@@ -20,9 +20,9 @@ impl NodeFlags {
     pub const FAIL: NodeFlags = NodeFlags(8);
     /// The record describes the node itself (FL-5).
     pub const MYSELF: NodeFlags = NodeFlags(16);
-    /// Its real id is not known yet (FL-6).
+    /// The node's real id is not known yet (FL-6).
     pub const HANDSHAKE: NodeFlags = NodeFlags(32);
-    /// Its address is not known any more (FL-7).
+    /// The node's address is not known any more (FL-7).
     pub const NOADDR: NodeFlags = NodeFlags(64);
     /// The first message to it has to be a MEET (FL-8).
     pub const MEET: NodeFlags = NodeFlags(128);
@@ -31,11 +31,11 @@ impl NodeFlags {
     /// A replica that never starts an election (FL-10).
     pub const NOFAILOVER: NodeFlags = NodeFlags(512);
 
-    /// It understands extensions of heartbeats (DV-2).
+    /// The node understands extensions of heartbeats (DV-2).
     pub const EXTENSIONS: NodeFlags = NodeFlags(1024);
-    /// It understands the short headers of PUBLISH and SPUBLISH (DV-25).
+    /// The node understands the short headers of PUBLISH and SPUBLISH (DV-25).
     pub const LIGHT_PUBLISH: NodeFlags = NodeFlags(2048);
-    /// It understands the short headers of MODULE, and a MEET of a node that it knows (DV-9, DV-25).
+    /// The node understands the short headers of MODULE, and a MEET of a node that it knows (DV-9, DV-25).
     pub const LIGHT_MODULE: NodeFlags = NodeFlags(4096);
     /// A replica that has marked its master as FAIL (DV-18).
     pub const MASTER_FAILED: NodeFlags = NodeFlags(8192);

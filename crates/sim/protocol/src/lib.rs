@@ -1,4 +1,4 @@
-//! The data types of Redis Cluster 7.0.15, without I/O and decisions.
+//! The vocabulary that all crates share: the data types of Redis Cluster and Valkey, without I/O and decisions.
 //!
 //! **This crate is internal to `rcsim`.** Only the items that `rcsim` re-exports are stable.
 //!

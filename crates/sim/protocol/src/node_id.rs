@@ -51,7 +51,7 @@ impl NodeId {
         NodeId(text)
     }
 
-    /// Its first eight characters, for reports.
+    /// The first eight characters of the ID, for reports.
     pub fn short(&self) -> String {
         String::from_utf8_lossy(&self.0[..8]).into_owned()
     }

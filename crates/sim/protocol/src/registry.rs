@@ -48,7 +48,7 @@ impl AddressIx {
 pub struct Card {
     /// The node.
     pub node: NodeIx,
-    /// Its address.
+    /// The node's address.
     pub address: AddressIx,
     /// All flags that the sender has for it (rule FL-12).
     pub flags: NodeFlags,

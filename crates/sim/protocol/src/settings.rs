@@ -69,13 +69,13 @@ pub enum Reason {
     /// One CONFIG SET names it twice.
     #[error("duplicate parameter")]
     Duplicate,
-    /// Neither yes nor no.
+    /// The value is neither yes nor no.
     #[error("argument must be 'yes' or 'no'")]
     NotYesOrNo,
-    /// Not a decimal integer of 64 bits.
+    /// The value is not a decimal integer of 64 bits.
     #[error("argument couldn't be parsed into an integer")]
     NotAnInteger,
-    /// Not an amount of memory.
+    /// The value is not an amount of memory.
     #[error("argument must be a memory value")]
     NotAMemoryValue,
     /// Below the first or above the second number.
@@ -87,10 +87,10 @@ pub enum Reason {
     /// Options of a shutdown that contradict each other.
     #[error("shutdown options SAVE and NOSAVE can't be used simultaneously")]
     ContraryOptions,
-    /// Not pairs of seconds and changes.
+    /// The value is not pairs of seconds and changes.
     #[error("Invalid save parameters")]
     NotSavePoints,
-    /// Not groups of a class and three numbers.
+    /// The value is not groups of a class and three numbers.
     #[error("Wrong number of arguments in buffer limit configuration.")]
     NotOutputLimits,
     /// A class of clients that has no limits.

@@ -20,12 +20,12 @@ impl Slot {
         if number < SLOT_COUNT { Some(Slot(number)) } else { None }
     }
 
-    /// Its number, 0 to 16383.
+    /// The slot's number, 0 to 16383.
     pub const fn number(self) -> u16 {
         self.0
     }
 
-    /// Its number as an index into tables of 16384 entries.
+    /// The slot's number as an index into tables of 16384 entries.
     pub const fn index(self) -> usize {
         self.0 as usize
     }

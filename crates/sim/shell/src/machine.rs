@@ -87,15 +87,15 @@ pub type RunningCall<'m> = Pin<Box<dyn Future<Output = i32> + Send + 'm>>;
 /// The call of a program.
 #[derive(Clone)]
 pub struct Call {
-    /// Its name and arguments.
+    /// The command's name and arguments.
     pub words: Vec<String>,
     /// The exported variables.
     pub environment: BTreeMap<String, String>,
     /// The text on its standard input; `None` if that is empty, as for a container without a terminal.
     pub input: Option<String>,
-    /// Its standard output.
+    /// The command's standard output.
     pub out: Writer,
-    /// Its standard error.
+    /// The command's standard error.
     pub err: Writer,
     pub(crate) shared: Arc<Shared>,
     pub(crate) folder: String,
@@ -177,7 +177,7 @@ pub trait Machine: Send + Sync {
     /// The address of a host; that of this machine for an empty name.
     fn address(&self, name: &str) -> Option<IpAddr>;
 
-    /// The same machine for commands that run at the same time.
+    /// Returns a handle to this machine for commands that run at the same time.
     fn beside(&self) -> Arc<dyn Machine>;
 
     /// The shell behind `sh`.

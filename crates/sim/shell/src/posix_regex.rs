@@ -24,7 +24,7 @@ pub(crate) enum RegexSyntax {
 
 pub(crate) struct PosixRegex {
     regex: Regex,
-    /// The same with the alternatives in the opposite order, if it has any.
+    /// The expression with the alternatives in the opposite order, if it has any.
     mirrored: Option<Regex>,
     /// The work for each byte of a text.
     weight: usize,

@@ -164,7 +164,7 @@ pub enum FinishedWork {
     ChildKilled,
     /// The process has loaded a data set; the number identifies the load.
     Load(u32),
-    /// It has loaded a part that took this long, and so many whole parts remain.
+    /// The process has loaded a part that took this long, and so many whole parts remain.
     LoadedPart(Span, u64),
     /// The full send buffer of a replica's connection may have room again.
     Socket(ConnectionId),

@@ -14,20 +14,20 @@ use super::table::{Entry, NodeTable};
 /// Something that the server did.
 #[derive(Clone, Debug)]
 pub(super) enum Observation {
-    /// It began to connect to a bus port.
+    /// The server began to connect to a bus port.
     Connecting(SocketId, SocketAddr),
-    /// It read the last byte of a packet.
+    /// The server read the last byte of a packet.
     Read(Packet),
-    /// It wrote the last byte of a packet.
+    /// The server wrote the last byte of a packet.
     Sent(Packet),
-    /// It filled the send buffer of a bus connection.
+    /// The server filled the send buffer of a bus connection.
     Filled(SocketId),
-    /// It closed a bus connection.
+    /// The server closed a bus connection.
     Closed(SocketId, Ending),
     Logged(Statement),
-    /// It opened nodes.conf, or a temporary file for it.
+    /// The server opened nodes.conf, or a temporary file for it.
     ConfigOpened,
-    /// It finished writing nodes.conf.
+    /// The server finished writing nodes.conf.
     ConfigSaved {
         is_synced: bool,
     },

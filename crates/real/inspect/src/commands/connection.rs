@@ -19,7 +19,7 @@ pub(super) struct Connection {
     read_bytes: u64,
     /// The commands for [`Progress::AdministrationRead`], each with the number of bytes after which the server has read it.
     unread: VecDeque<(u64, Command)>,
-    /// Such commands since a MULTI whose EXEC has not arrived.
+    /// The administrative commands since a MULTI whose EXEC has not arrived.
     deferred: Option<Vec<Command>>,
     /// Each command has a flag for a recorded write.
     conversation: Conversation<bool>,

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use rcsim_formats::value::{Bytes, KeyEntry, Value};
 
-/// Those of all databases.
+/// The expiry times of a server's keys, in all databases.
 #[derive(Debug, Default)]
 pub struct Expiries(BTreeMap<(u32, Bytes), Expiry>);
 

@@ -27,7 +27,7 @@ type Counters = (KeyTotals, WriteCount, RemovalCounts);
 /// The keys in a snapshot.
 #[derive(Debug, Default)]
 pub(super) struct Keys {
-    /// Those of database 0, which clients use.
+    /// The keys of database 0, which clients use.
     pub entries: BTreeMap<Bytes, KeyEntry>,
     /// The number of keys of each slot that has some.
     pub counts: BTreeMap<Slot, usize>,

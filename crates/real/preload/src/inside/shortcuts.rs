@@ -159,7 +159,7 @@ unsafe fn is_plain_option(&[_, level, name, value, length, _]: &[u64; 6]) -> boo
     }
     // SAFETY: the value has at least 4 bytes.
     match (level as u32, name as u32, unsafe { (value as *const i32).read_unaligned() }) {
-        // It changes the room for writes.
+        // This option changes the room for writes.
         (SOL_SOCKET, SO_SNDBUF, _) => false,
         (IPPROTO_TCP, TCP_KEEPCNT | TCP_SYNCNT, count) => (1..=127).contains(&count),
         (IPPROTO_TCP, _, number) => (1..=32_767).contains(&number),

@@ -115,7 +115,7 @@ fn filter_program() -> ([Instruction; 96], usize) {
     append(&require(ADDRESS + 4, JUMP_IF_EQUAL, (address >> 32) as u32, TRAP));
     append(&[load(NUMBER)]);
     if user_program::is_running() {
-        // Its shared mappings of files are parts of the channel's file.
+        // A user's program's shared mappings of files are parts of the channel's file.
         append(&[Instruction(JUMP_IF_EQUAL, 0, 3, linux::MMAP as u32), load(ARGUMENTS + 8 * 4)]);
         append(&[Instruction(JUMP_IF_EQUAL, 0, 1, CHANNEL_DESCRIPTOR as u32), ALLOW, load(NUMBER)]);
     }

@@ -69,7 +69,7 @@ pub(super) unsafe fn call(number: i64, arguments: [u64; 6], interruption: Interr
                 }
                 None => forward(number, arguments),
             },
-            // These two have shortcuts.
+            // Without flags and an address these calls are plain writes and reads, which have shortcuts.
             linux::SENDTO if (fourth, fifth) == (0, 0) => forward(linux::WRITE, arguments),
             linux::RECVFROM if (fourth, fifth) == (0, 0) => forward(linux::READ, arguments),
             linux::READV => receive_into_vectors(&arguments, 0, interruption),

@@ -181,7 +181,7 @@ fn write_files(
     variables: &[(&str, OsString)],
 ) -> Result<(), String> {
     let messages = system::save_counts(executable, counts, variables).map_err(|error| error.to_string())?;
-    // That code reports errors only in words. Replacing the data of an earlier build is none.
+    // The coverage runtime reports errors only in words. That it replaces the data of an earlier build is not an error.
     let is_error = |line: &&str| line.contains("profiling") && !line.contains("overwriting an existing");
     messages.lines().find(is_error).map_or(Ok(()), |line| Err(line.to_owned()))
 }

@@ -11,7 +11,7 @@ use super::system::{Loss, Processes, overwritten};
 
 /// The most system calls in a query. The watchdog does not see a loop that makes calls, as one over a corrupt list may.
 const CALLS_PER_QUERY: u32 = 20_000;
-/// The same for a snapshot, which writes a few kB at a time.
+/// The most system calls for a snapshot, which writes a few kB at a time.
 const CALLS_PER_SNAPSHOT: u32 = 4_000_000;
 /// The size in bytes at which a snapshot is given up.
 const LARGEST_SNAPSHOT: usize = 1 << 30;

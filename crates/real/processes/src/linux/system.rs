@@ -66,11 +66,11 @@ pub(super) struct Processes {
 /// The reason why a process did not return the baton. It cannot run any further.
 #[derive(Debug)]
 pub(super) enum Loss {
-    /// It used too much processor time. The stack of its loop is innermost first, and empty if it is unknown.
+    /// The process used too much processor time. The stack of its loop is innermost first, and empty if it is unknown.
     Spinning(Vec<String>),
-    /// Its stack overflowed, so that no signal handler could run.
+    /// The stack of the process overflowed, so that no signal handler could run.
     StackOverflow,
-    /// Its sanitizer has reported an error.
+    /// The sanitizer in the process has reported an error.
     Reported,
     /// Something outside the simulation ended it, or it has overwritten the shared memory.
     Failed(BinaryError),

@@ -13,7 +13,7 @@ use crate::invariants::describe;
 pub enum Observed {
     /// The binary did what the bug describes.
     Shown,
-    /// It did not. This proves no fix: the bug may need another timing in this binary.
+    /// The binary did not show the bug. This proves no fix: the bug may need another timing in this binary.
     NotShown,
     /// The binary does not show an event or a fact that the decision needs; the text says which.
     Unobservable(String),

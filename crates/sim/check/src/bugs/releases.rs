@@ -12,15 +12,15 @@ use super::Bug;
 /// Whether a release has a bug.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Presence {
-    /// It has the bug.
+    /// The release has the bug.
     Yes,
-    /// It has a fix for a part of the bug.
+    /// The release has a fix for a part of the bug.
     Partly,
     /// Found by reading the source code; never observed.
     Suspected,
     /// Redis 7.0.15 does not have it, but later versions do.
     Later,
-    /// It has the fix, or is not known to have had the bug.
+    /// The release has the fix, or is not known to have had the bug.
     No,
     /// The bug's script did not show it.
     NotSeen,
@@ -31,11 +31,11 @@ pub enum Presence {
 /// The servers that were tried, each like `Redis 7.0.15`.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Trials {
-    /// Those whose real processes have shown the bug.
+    /// The servers whose real processes have shown the bug.
     pub in_real_time: Vec<&'static str>,
-    /// Those whose binaries have shown it inside rcsim.
+    /// The servers whose binaries have shown it inside rcsim.
     pub in_virtual_time: Vec<&'static str>,
-    /// Those on which its script did not show it.
+    /// The servers on which the bug's script did not show it.
     pub missed: Vec<&'static str>,
     /// Further sentences about the trials in real time.
     pub note: Option<&'static str>,

@@ -55,7 +55,7 @@ pub(crate) struct Win {
     pub(crate) late_votes: Vec<Record>,
     /// The number of masters with slots.
     pub(crate) masters: u32,
-    /// Those that the winner's table lacks.
+    /// The masters with slots that the winner's table lacks.
     pub(crate) uncounted: Vec<Uncounted>,
 }
 

@@ -12,11 +12,11 @@ use crate::turn::OwnState;
 /// Why a file may lack what the node relied on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Damage {
-    /// It was being overwritten in place (NC-4).
+    /// The file was being overwritten in place (NC-4).
     Torn,
     /// The disk had lied about its last fsync.
     Lie,
-    /// It had replaced the previous file without an fsync, and the disk has kept only a part of it.
+    /// The file had replaced the previous file without an fsync, and the disk has kept only a part of it.
     Cut,
     /// A promotion was written without an fsync (DV-123).
     UnsyncedPromotion,

@@ -28,9 +28,9 @@ pub(crate) struct Promise {
     pub(crate) ids: Vec<NodeIx>,
     /// The last vote that was synced, and the last one that was sent.
     votes: [Epoch; 2],
-    /// Its config epoch at the last fsync, if it was a master.
+    /// The node's config epoch at the last fsync, if it was a master.
     pub(crate) config_epoch: Option<Epoch>,
-    /// Its last vote and its config epoch up to the present event.
+    /// The node's last vote and its config epoch up to the present event.
     pub(crate) last_vote: Epoch,
     last_config_epoch: Epoch,
     /// How often its disk had been emptied.

@@ -94,7 +94,7 @@ struct KeyDraft<'a> {
     calls: Vec<ObjectCall>,
     sources: Vec<CallSource<'a>>,
     expires: bool,
-    /// It has another type than those of [`Object`].
+    /// The key has another type than those of [`Object`].
     is_other: bool,
 }
 

@@ -8,7 +8,7 @@ use rcsim_observe::Content;
 /// An operation on one key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ObjectCall {
-    /// Its start, in ns.
+    /// When the call was invoked, in ns.
     pub invoked_ns: u64,
     /// The time of its reply, in ns. `None`: it may take effect at any time after its start, or never.
     pub told_ns: Option<u64>,

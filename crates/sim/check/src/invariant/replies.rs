@@ -60,7 +60,7 @@ fn shift(exchange: &Exchange) -> Option<&'static str> {
         _ if is("script", "debug") && !exchange.command.is(2, "no") => Some("the Lua debugger"),
         // A paused command that gets this error may still be executed.
         reply if error_code(reply) == Some("UNBLOCKED") => Some("an UNBLOCKED error"),
-        // It takes the place of a result, and the last result follows the array.
+        // The push takes the place of a result, and the last result follows the array.
         Reply::Array(items) if items.iter().any(|it| matches!(it, Reply::Push(_))) => {
             Some("a push inside an array")
         }

@@ -46,15 +46,16 @@ pub(super) struct Remains {
     pub(super) lacks_log_base: bool,
     /// The append-only file must have the writes that the process had before this time, in ns.
     pub(super) logged_until_ns: u64,
-    /// The same time if the host loses its power.
+    /// If the host loses its power, the append-only file must have only the writes from before this time, in ns.
     synced_until_ns: u64,
     /// The period, in ns, whose writes the page cache may hold for the next process.
     cached_ns: Option<(u64, u64)>,
-    /// That period of earlier processes, if no write of this one was due on the disk. Only a write causes an fsync (AO-8).
+    /// The period whose writes earlier processes left in the page cache, if no write of this process was due on the disk.
+    /// Only a write causes an fsync (AO-8).
     unsynced_ns: Option<(u64, u64)>,
     /// Whether each write was in that file before its reply.
     is_synced_before_reply: bool,
-    /// The same time for the snapshot.
+    /// The snapshot must have the writes that the process had before this time, in ns.
     pub(super) saved_until_ns: u64,
     /// Whether the process may have deleted that snapshot (CF-40).
     may_lack_snapshot: bool,
@@ -79,7 +80,7 @@ impl Remains {
     ) -> bool {
         let changed = self.between_policies_ns.filter(|(_, to_ns)| trail.invoked_ns <= *to_ns);
         let is_own = trail.by == Some(place) && since_ns == trail.told_ns;
-        // Its reply proves that the process had finished with a write, however slow the disk and the reply were.
+        // The reply proves that the process had finished with a write, however slow the disk and the reply were.
         let ready_ns = if is_own && self.is_synced_before_reply && changed.is_none() {
             trail.invoked_ns
         } else {

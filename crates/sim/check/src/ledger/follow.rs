@@ -257,7 +257,7 @@ impl<'a> Copies<'a> {
             |fate: &Fate| fate.event.as_ref().is_some_and(|it| matches!(it.event, Event::Started { .. }));
         let overwritten = Fate::by(LossCause::FullResync, event);
         match source {
-            // Its offset tells whether the snapshot was new enough, when it is promoted.
+            // When the replica is promoted, its offset tells whether the snapshot was new enough.
             Some(copy) if copy.must_have => _ = self.copies.remove(&replica),
             Some(copy) if !is_restart(&copy.fate) => self.lack(replica, copy.fate),
             Some(copy) => {
@@ -335,7 +335,7 @@ impl<'a> Copies<'a> {
             }
             PromotionKind::Forced => LossCause::ForcedFailover,
             _ if told_ns > event.at_ns => LossCause::LastWords,
-            // It has the writes of its old shard from before the change.
+            // The promoted node has the writes of its old shard from before the change.
             _ if link.adopted.is_some_and(|(at_ns, is_foreign)| is_foreign || told_ns < at_ns) => {
                 LossCause::ForeignSuccessor
             }
@@ -447,7 +447,7 @@ impl<'a> Copies<'a> {
                 {
                     return Some(LossCause::UnconfirmedMove);
                 }
-                // It had taken the slot, but at too low an epoch.
+                // The node had taken the slot, but at too low an epoch.
                 _ if matches!(
                     step.record.event,
                     Event::SlotsMoved { cause: BindCause::Command | BindCause::Migration, .. }
@@ -459,7 +459,7 @@ impl<'a> Copies<'a> {
         None
     }
 
-    /// These nodes, and those that promotions and full syncs before a step connect with them.
+    /// Returns the given nodes, and those that promotions and full syncs before a step connect with them.
     fn shard(&self, number: usize, mut shard: Vec<Place>) -> Vec<Place> {
         let earlier = self.steps.iter().filter(|(it, _)| *it < number);
         let pairs = earlier.filter_map(|(_, step)| match step.kind {

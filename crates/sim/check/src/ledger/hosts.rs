@@ -33,7 +33,7 @@ pub(super) struct Link {
     pub(super) garbled_ns: Option<u64>,
     /// When it got a master with which it has not synced yet, and whether that one may be of another shard.
     pub(super) adopted: Option<(u64, bool)>,
-    /// Its last CLUSTER FAILOVER, with the time.
+    /// The node's last CLUSTER FAILOVER, with the time.
     pub(super) asked: Option<(ManualFailoverKind, u64)>,
 }
 
@@ -173,7 +173,7 @@ impl Host {
             Event::ManualFailoverRequested { kind } => link.asked = Some((kind, at_ns)),
             Event::FullResync { .. } | Event::PartialResync { .. } => self.offered = link.stream,
             Event::ReplicationDown { .. } => _ = link.down_ns.get_or_insert(at_ns),
-            // It may have flushed its data already.
+            // The replica may have flushed its data already.
             Event::SyncAborted { .. } => link.stream = None,
             Event::Reconfigured { was_master: true, .. } => {
                 link.down_ns = Some(0);

@@ -76,7 +76,7 @@ impl AcknowledgedWrite {
 /// All acknowledged writes of one key, in the order of their acknowledgement.
 #[derive(Clone, Debug, Default)]
 pub(super) struct KeyWrites {
-    /// Those that are not in `blocks`.
+    /// The writes that have not been packed into `blocks`.
     acks: Vec<AcknowledgedWrite>,
     blocks: Vec<WriteBlock>,
     /// [`KeyWrites::first_write`] and the greatest number as of the last packing, which drops writes.
@@ -85,7 +85,7 @@ pub(super) struct KeyWrites {
     /// How many of the first writes are numbers of the whole key that the last comparison found, and the greatest of
     /// them. A copy with a number that great has them all.
     found: (usize, u64),
-    /// That comparison. It is noted in their trails only when one of them may be missing.
+    /// The comparison that has set `found`. It is noted in the trails of those writes only when one of them may be missing.
     found_by: Option<Sighting>,
     /// When the whole key expires, in ns, if it has a time to live.
     ends_ns: Option<u64>,

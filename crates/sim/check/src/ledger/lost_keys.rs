@@ -12,7 +12,7 @@ use super::{Server, WriteLedger, open_towards, owner, places};
 /// The keys that are missing.
 #[derive(Clone, Debug)]
 pub struct LostKeys {
-    /// Those of the data set, in order of time.
+    /// The missing keys of the data set, in order of time.
     pub data: Vec<DataLoss>,
     /// The number of those whose latest write, by a client or an application, is lost.
     pub of_clients: u64,

@@ -48,7 +48,7 @@ impl Circumstances {
     }
 }
 
-/// Those that fit this loss and are not in use yet.
+/// Returns the remedies that fit this loss and are not in use yet.
 pub(super) fn remedies(cause: LossCause, loss: Circumstances, settings: &Settings) -> Vec<&'static str> {
     let wait = if loss.is_unconfirmed {
         Some("a check of WAIT's reply")
@@ -62,7 +62,7 @@ pub(super) fn remedies(cause: LossCause, loss: Circumstances, settings: &Setting
         1 => None,
         _ => Some("min-replicas-max-lag"),
     };
-    // The same goes for this factor (EL-5).
+    // A factor of 0 switches its check off too, so 1 is the lowest that helps (EL-5).
     let validity = match settings.cluster_replica_validity_factor {
         0 => Some("a cluster-replica-validity-factor above 0"),
         1 => None,

@@ -17,7 +17,7 @@ use crate::change::{ChangeKind, ValueChange};
 pub(super) struct Removals {
     /// With a reply.
     acknowledged: BTreeSet<(ChangeKind, u64)>,
-    /// Those of which two have a reply. An element is added once, so one of the two removals is lost.
+    /// The removals that were acknowledged twice. An element is added once, so one of the two removals is lost.
     twice: BTreeSet<(ChangeKind, u64)>,
     /// Without a reply.
     unknown: UnansweredRemovals,

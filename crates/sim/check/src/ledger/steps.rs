@@ -61,9 +61,9 @@ pub(super) enum StepKind {
 pub(super) enum Load {
     Nothing,
     Keys,
-    /// It exits, because it cannot load the snapshot.
+    /// The process exits, because it cannot load the snapshot.
     RefusedSnapshot,
-    /// The same for the append-only file. S17 judges whether that may be.
+    /// The process exits, because it cannot load the append-only file. S17 judges whether that is allowed.
     RefusedLog,
 }
 
@@ -71,9 +71,9 @@ pub(super) enum Load {
 pub(super) struct Promotion {
     pub(super) replaced: Option<Place>,
     pub(super) how: PromotionKind,
-    /// Its link before the promotion.
+    /// The node's replication link before the promotion.
     pub(super) link: Link,
-    /// Its own stream, which begins at the offset that it had received.
+    /// The promoted node's own stream, which begins at the offset that it had received.
     pub(super) position: Option<Position>,
 }
 
@@ -101,7 +101,7 @@ pub(super) enum Handover {
         source: Option<Place>,
         begun_ns: u64,
     },
-    /// It claims the slots at a greater config epoch, which this event gave it without a vote.
+    /// The new owner claims the slots at a greater config epoch, which this event gave it without a vote.
     UnvotedEpoch(Arc<Record>),
     /// The former owner has just claimed the slots, at a lower config epoch than this one won in an election.
     Outranked,

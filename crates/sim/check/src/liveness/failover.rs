@@ -105,7 +105,7 @@ pub(crate) struct Candidate {
 struct FailedMaster {
     place: Place,
     epoch: Epoch,
-    /// Its slots that no other node has taken.
+    /// The master's slots that no other node has taken.
     slots: SlotSet,
     since_ns: u64,
     /// Since when faults may have held up its replication stream, in ns. A replica can take a silent link for up.
@@ -286,7 +286,7 @@ impl Candidate {
     }
 }
 
-/// Those of a master's slots that no other node claims with at least its epoch.
+/// Returns those of a master's slots that no other node claims with at least its epoch.
 fn untaken(master: NodeIx, epoch: Epoch, slots: &SlotSet, scene: Scene<'_>) -> SlotSet {
     let rivals =
         scene.facts.claims.owning().filter(|(_, claim)| claim.node != master && claim.epoch >= epoch);

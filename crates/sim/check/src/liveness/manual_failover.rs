@@ -137,7 +137,7 @@ impl Invariant for ManualFailoverEnds {
             Event::AofRewritten { .. } => {
                 _ = self.pending.entry(place).and_modify(|it| it.rewritten_ns = now_ns)
             }
-            // These pause writes too.
+            // A shutdown that waits and an atomic slot migration pause writes too.
             Event::ShutdownWaits | Event::SlotMigration { .. } => _ = self.writable.remove(&place),
             Event::NodeRemoved { why, .. } if why != Departure::Reset => (),
             _ => {

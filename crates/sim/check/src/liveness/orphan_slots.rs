@@ -79,7 +79,7 @@ impl SettledState for OrphanSlots {
     }
 }
 
-/// Those of these slots that no node claims, dead or alive, except perhaps the one at `ignored`.
+/// Returns those of these slots that no node claims, dead or alive, except perhaps the one at `ignored`.
 fn unclaimed(slots: &SlotSet, ignored: Option<Place>, scene: Scene<'_>) -> SlotSet {
     let claims = scene.facts.claims.owning().filter(|(place, _)| Some(*place) != ignored);
     claims.fold(slots.clone(), |rest, (_, claim)| rest.without(&claim.slots))

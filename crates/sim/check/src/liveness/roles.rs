@@ -52,15 +52,15 @@ A Valkey replica that can replace its dead master without slots also gets the ti
 /// What is wrong with the role of a node: the detail of a violation.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum WrongRole {
-    /// It is a master that has lost its last slot.
+    /// The node is a master that has lost its last slot.
     Emptied,
-    /// It is a replica without a master.
+    /// The node is a replica without a master.
     Masterless,
-    /// Its master is a replica.
+    /// The node's master is a replica.
     FollowsReplica(NodeIx),
-    /// Its master is dead, and other nodes claim all its slots.
+    /// The node's master is dead, and other nodes claim all its slots.
     FollowsReplaced(NodeIx),
-    /// Its master is dead and had no slots, or its host has a new node ID.
+    /// The node's master is dead and had no slots, or its host has a new node ID.
     FollowsGone(NodeIx),
 }
 
@@ -74,7 +74,7 @@ impl SettledState for Roles {
     fn observe(&mut self, record: &Record, scene: Scene<'_>, _: &mut dyn Findings) {
         let Some((_, node)) = scene.node_of(record) else { return };
         let must_follow = match record.event {
-            // It has been a replica since it lost its slots, or an operator wants it to be an empty master.
+            // The node has been a replica since it lost its slots, or an operator wants it to be an empty master.
             Event::Promoted { .. } | Event::NodeRemoved { why: Departure::Reset, .. } => false,
             Event::SlotsMoved { from, to, cause, .. } if from == Some(node.me()) => {
                 let is_given = cause == BindCause::Command && must_follow_receiver(node);

@@ -68,7 +68,7 @@ pub(super) struct Life {
 #[derive(Clone)]
 struct Snapshot {
     file: String,
-    /// It has all writes that were acknowledged before this time, in ns.
+    /// The snapshot has all writes that were acknowledged before this time, in ns.
     began_ns: u64,
     saved_ns: u64,
 }

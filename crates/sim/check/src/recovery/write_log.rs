@@ -50,7 +50,7 @@ impl WriteLog {
         in_flight: &'a [Operation],
     ) -> impl Iterator<Item = Cow<'a, Operation>> + Clone {
         let unpacked = self.recent.iter().chain(in_flight);
-        // Such a pop may have taken the head of a list, which can have any age.
+        // A pop without a reply may have taken the head of a list, which can have any age.
         let is_stray_pop =
             |it: &Operation| it.unanswered && it.kind == OperationKind::Pop && it.ended_ns >= started_ns;
         let since_ns =

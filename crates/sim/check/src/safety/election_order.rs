@@ -57,7 +57,7 @@ const DELAYS_PER_TIMEOUT: i64 = 30;
 #[derive(Clone)]
 struct Schedule {
     at_ns: u64,
-    /// The same time by the replica's clock.
+    /// The time `at_ns` as the replica's clock shows it.
     local_ns: i64,
     master: NodeIx,
     offset: Offset,

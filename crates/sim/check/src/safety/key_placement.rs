@@ -60,7 +60,7 @@ pub(crate) struct Handover {
 pub(crate) struct StrayKeys {
     pub(crate) holder: Place,
     pub(crate) history: Arc<SlotHistory>,
-    /// Those of all nodes, oldest first.
+    /// The handovers of all nodes, oldest first.
     pub(crate) handovers: Arc<Vec<Handover>>,
 }
 

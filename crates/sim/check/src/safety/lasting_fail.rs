@@ -64,7 +64,7 @@ struct Flag {
     subject: NodeIx,
 }
 
-/// Neither of its times is earlier than the true one.
+/// What is known about one FAIL flag. Neither of its times is earlier than the true one.
 #[derive(Clone, Copy)]
 struct History {
     set_ns: i64,

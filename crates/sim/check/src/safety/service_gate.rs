@@ -77,11 +77,11 @@ const REJOIN_MS: (i64, i64) = (500, 5000);
 /// Why a master must not see the cluster as up yet.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Hold {
-    /// It has started. `is_late`: a stall may have delayed the event.
+    /// The master has just started. With `is_late`, a stall may have delayed the event that says so.
     Boot { is_late: bool },
-    /// Its table shows no majority.
+    /// The master's table shows no majority.
     Minority,
-    /// Its table has shown a majority again.
+    /// The master's table has shown a majority again.
     Rejoin,
 }
 

@@ -31,7 +31,7 @@ impl CheckBench {
         CheckBench::of_version(masters, replicas, Version::default())
     }
 
-    /// The same with servers of this version.
+    /// A healthy cluster of servers of this version, with a node timeout of 5 s.
     pub(crate) fn of_version(masters: u32, replicas: u32, version: Version) -> CheckBench {
         let mut world = FakeWorld::new(masters, replicas);
         world.everywhere(|view| view.version = version);

@@ -136,7 +136,7 @@ fn crash_in_audit(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     Some(Mark::of(&crash.exit).touching(place))
 }
 
-/// It runs at the end of the run, with the time of the step, so it reads only the journal.
+/// This detector runs at the end of the run, with the time of the step, so it reads only the journal.
 fn crash_in_drill(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let FailedStep { dependence, crashes } = violation.detail()?;
     let timing = scene.facts.timing;

@@ -113,7 +113,7 @@ impl Mark {
         self
     }
 
-    /// It explains only these slots.
+    /// Limits the mark, so that it explains only these slots.
     pub(super) fn for_slots(self, slots: SlotSet) -> Mark {
         Mark { slots: Some(slots), ..self }
     }
@@ -130,12 +130,12 @@ impl Mark {
         Mark { epoch: Some(epoch), ..self }
     }
 
-    /// It explains only that a time limit was missed by this much or less.
+    /// Limits the mark, so that it explains only that a time limit was missed by this much or less.
     pub(super) fn sized(self, size_ns: u64) -> Mark {
         Mark { size_ns: Some(size_ns), ..self }
     }
 
-    /// It explains nothing after this time.
+    /// Limits the mark, so that it explains nothing after this time.
     pub(super) fn until(self, until_ns: u64) -> Mark {
         Mark { until_ns: Some(until_ns), ..self }
     }

@@ -75,7 +75,7 @@ impl<'a> Sides<'a> {
         Some(Sides { lister: side(0)?, outsider: side(1)?, scene })
     }
 
-    /// The same, if no node can introduce the lister to the outsider.
+    /// Returns the two sides of a violation if no node can introduce the lister to the outsider.
     fn cut_apart(violation: &Violation, scene: Scene<'a>) -> Option<Sides<'a>> {
         let sides = Sides::of(violation, scene)?;
         (!sides.introducers().any(|other| have_contact(sides.outsider.0, other, scene))).then_some(sides)
@@ -89,7 +89,7 @@ impl<'a> Sides<'a> {
         [self.outsider].into_iter().chain(peers)
     }
 
-    /// Those that know the lister, whether or not their addresses are right.
+    /// Returns the nodes near the outsider that know the lister, whether or not their addresses are right.
     fn introducers(self) -> impl Iterator<Item = Place> {
         let knowing = self.near().filter(move |(_, node)| node.peer(self.lister.1.me()).is_some());
         knowing.map(|(place, _)| place).filter(move |place| self.scene.connected(self.outsider.0, *place))

@@ -22,11 +22,11 @@ pub(super) type Named = BTreeMap<String, String>;
 /// How to reach a node.
 #[derive(Clone, Debug)]
 pub struct AuditedNode {
-    /// Its place in flaws.
+    /// The place by which flaws name the node.
     pub place: Place,
-    /// Its host name.
+    /// The node's host name.
     pub name: String,
-    /// Its client address when the audit begins.
+    /// The node's client address when the audit begins.
     pub address: SocketAddr,
     /// Empty if it needs none.
     pub password: String,

@@ -63,7 +63,7 @@ impl<'a> Row<'a> {
 }
 
 impl<'a> Tables<'a> {
-    /// Also returns the signs that the cluster has not settled.
+    /// Reads the table of each node, and also returns the signs that the cluster has not settled.
     pub(super) async fn read(shell: &Shell, nodes: &'a [AuditedNode]) -> (Tables<'a>, Vec<Flaw>) {
         let mut tables = Tables { rows: Vec::new() };
         let mut flaws = Vec::new();

@@ -228,7 +228,8 @@ impl Manager {
         self.load_nodes(entry, false).await
     }
 
-    /// The same; with `unreachable`, nodes that cannot be reached stay in the list as the other node lists them.
+    /// Reads the whole cluster from one node. With `unreachable`, nodes that cannot be reached stay in the list as that
+    /// node lists them.
     pub(crate) async fn load_nodes(&mut self, entry: Endpoint, unreachable: bool) -> Result<(), Reported> {
         self.forget_all();
         self.unreachable_masters = 0;

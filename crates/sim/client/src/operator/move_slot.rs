@@ -97,7 +97,7 @@ impl Manager {
             {
                 return Err(MoveFailed(Some(text)));
             }
-            // Such a node has been informed already, or does not matter.
+            // After any other error, the node has been informed already, or does not matter.
             _ => {}
         }
         for place in self.masters() {
@@ -120,7 +120,7 @@ impl Manager {
         self.ask(place, &format!("CLUSTER SETSLOT {slot} {state} {id}")).await.map(|_| ())
     }
 
-    /// The same, and prints an error reply.
+    /// Sends CLUSTER SETSLOT with the id of another node, and prints an error reply.
     pub(crate) async fn set_slot_or_print(
         &mut self,
         place: usize,

@@ -15,9 +15,9 @@ pub(crate) struct ClusterNode {
     pub(crate) port: u16,
     /// 0 if unknown.
     pub(crate) bus_port: u16,
-    /// Its id; empty if unknown.
+    /// The node's id; empty if unknown.
     pub(crate) id: String,
-    /// Its flags, as it reports them itself.
+    /// The node's flags, as it reports them itself.
     pub(crate) flags: Vec<String>,
     /// Whether any node lists it as a replica.
     pub(crate) is_replica: bool,
@@ -31,7 +31,7 @@ pub(crate) struct ClusterNode {
     pub(crate) holdings: Holdings,
     /// Whether its new configuration has not been sent yet.
     pub(crate) is_dirty: bool,
-    /// Its weight for `rebalance` (CL-34).
+    /// The node's weight for `rebalance` (CL-34).
     pub(crate) weight: Single,
     /// The number of slots above its share (CL-35).
     pub(crate) balance: i32,

@@ -34,7 +34,7 @@ impl Manager {
             return Err(Reported);
         }
         if self.tool.moves_ranges {
-            // It ends with status 0, whatever becomes of the moves.
+            // The tool ends with status 0, whatever becomes of the moves.
             self.move_ranges(&moves, target, MoveOptions::default()).await;
             return Ok(());
         }

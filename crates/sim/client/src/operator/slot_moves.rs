@@ -24,7 +24,7 @@ pub(crate) fn reshard(nodes: &[ClusterNode], sources: &[usize], count: i64) -> V
     moves
 }
 
-/// The same without a limit: because of rounding there may also be more (DV-62).
+/// Takes slots from each source in proportion to its size. Because of rounding there may be more than `count` (DV-62).
 pub(crate) fn proportional(nodes: &[ClusterNode], sources: &[usize], count: i64) -> Vec<SlotMove> {
     let held = |place: usize| i64::from(nodes[place].slots().len());
     let total: i64 = sources.iter().map(|place| held(*place)).sum();

@@ -7,10 +7,10 @@ use rcsim_protocol::{Change, ServerFamily, Version};
 /// The tool that is installed with a version of the server.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Tool {
-    /// Its own version.
+    /// The tool's own version.
     pub(crate) version: Version,
     pub(crate) words: &'static Words,
-    /// Its options for single commands that 7.0.15 does not have and a simulation neither.
+    /// The tool's options for single commands that neither 7.0.15 nor the simulation has.
     pub(crate) later_options: &'static [&'static str],
     /// CLUSTER MEET gets the resolved address and an unusual bus port. Before 7.0 it got host and port as typed.
     pub(crate) completes_meet: bool,
@@ -20,11 +20,11 @@ pub(crate) struct Tool {
     pub(crate) creates_small_clusters: bool,
     /// Options with "slave" and "master" have a second name (`RENAMED_OPTIONS`).
     pub(crate) knows_primaries: bool,
-    /// It says what to do where values cannot be compared because DEBUG is not allowed.
+    /// The tool says what to do where values cannot be compared because DEBUG is not allowed.
     pub(crate) explains_debug: bool,
-    /// It moves the keys of all databases of a slot.
+    /// The tool moves the keys of all databases of a slot.
     pub(crate) knows_databases: bool,
-    /// It reads `VALKEYCLI_AUTH` and `VALKEYCLI_CLUSTER_YES`.
+    /// The tool reads `VALKEYCLI_AUTH` and `VALKEYCLI_CLUSTER_YES`.
     pub(crate) reads_valkey_variables: bool,
     /// What stands between a move and the dots for its keys.
     pub(crate) before_dots: &'static str,

@@ -153,7 +153,7 @@ pub enum ProgramEffect {
     },
     /// The program ended. This is its last effect.
     Exited {
-        /// Its exit status: 0 is success.
+        /// The program's exit status: 0 is success.
         status: i32,
     },
 }

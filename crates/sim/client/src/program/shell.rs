@@ -80,7 +80,7 @@ impl Shell {
         Shell { task: self.mailbox.new_task(), ..self.clone() }
     }
 
-    /// The same shell, whose output goes to `writer`.
+    /// Returns a handle to this shell whose output goes to `writer`.
     pub fn printing_to(&self, writer: OutputWriter) -> Shell {
         Shell { writer: Some(writer), ..self.clone() }
     }

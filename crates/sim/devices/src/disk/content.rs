@@ -10,7 +10,7 @@ use std::sync::{Arc, OnceLock};
 
 /// A text whose bytes are made only when they are read.
 pub trait Document: Any + Send + Sync {
-    /// Its length in bytes.
+    /// The document's length in bytes.
     fn size(&self) -> usize;
     /// Makes the bytes.
     fn bytes(&self) -> Vec<u8>;

@@ -68,7 +68,7 @@ impl DiskFaults {
         self.entries.iter().any(|entry| entry.lasts && wanted(&entry.fault))
     }
 
-    /// The same for an operation that it affects; counts the effect.
+    /// Returns whether a matching fault is active, and counts that it has affected an operation.
     pub(super) fn affects(&mut self, wanted: impl Fn(&DiskFault) -> bool) -> bool {
         let mut any = false;
         for entry in self.entries.iter_mut().filter(|entry| entry.lasts && wanted(&entry.fault)) {

@@ -160,7 +160,7 @@ impl CachedFile {
         for page in sync.pages.into_keys() {
             self.write_out(page as usize * PAGE, PAGE);
         }
-        // Not for a growing file, because the next append would have to copy all of it.
+        // Equal contents share their memory, unless the file is growing: the next append would have to copy all of it.
         if !grew && self.dirty.is_empty() && self.durable == self.cached {
             self.durable = self.cached.clone();
         }

@@ -28,19 +28,19 @@ pub struct TcpEvent<P> {
 /// What one end of a TCP connection does.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum TcpAction<P> {
-    /// It asks for a connection.
+    /// The sender asks for a connection.
     Syn,
-    /// It accepts the connection.
+    /// The sender accepts the connection.
     SynAck,
-    /// It completes the handshake.
+    /// The sender completes the handshake.
     Established,
-    /// It sends a message.
+    /// The sender sends a message.
     Send(P),
-    /// It has sent everything.
+    /// The sender has sent everything.
     Fin,
-    /// It refuses the connection, or does not know it any more.
+    /// The sender refuses the connection, or does not know it any more.
     Reset,
-    /// It repeats what was not acknowledged: the first packet, or all of it.
+    /// The sender repeats what was not acknowledged: the first packet, or all of it.
     Retransmit {
         /// Whether it repeats everything.
         all: bool,

@@ -60,7 +60,7 @@ pub(super) enum Signal<P> {
     Syn { conn: ConnId, attempt: u8 },
     /// A burst of connection requests arrives.
     Syns(Box<Burst>),
-    /// Its refusals arrive at the opener.
+    /// The refusals of a burst arrive at the opener.
     Refusals(Box<Burst>),
     /// The timeout of a connection request.
     SynTimer { conn: ConnId, attempt: u8 },

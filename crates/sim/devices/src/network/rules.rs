@@ -58,7 +58,7 @@ pub struct Degradation {
 pub struct RuleAim {
     /// Messages of the rule's classes.
     pub skip: u64,
-    /// Their bytes, after those messages. The message that has the next byte is hit.
+    /// The bytes of such messages that pass after the first `skip` messages. The message that has the next byte is hit.
     pub skip_bytes: u64,
     /// A message is replaced by a reset of its connection.
     pub resets: bool,
@@ -197,7 +197,7 @@ pub(super) struct Rules {
     all: Vec<NetworkRule>,
     /// In ascending order.
     in_force: VecDeque<u32>,
-    /// Those of them that have an aim, and have not been reported as spent.
+    /// The rules in force that have an aim, and have not been reported as spent.
     aimed: Vec<u32>,
     /// How many rules in force have each shape. Thousands of overlapping faults have few shapes.
     shapes: BTreeMap<Shape, u32>,
@@ -409,7 +409,7 @@ impl Rules {
         self.degrades(from, to) && self.any_worse(from, to, |_, how| how.refuse, enter)
     }
 
-    /// The same without an effect.
+    /// Returns whether a rule refuses connections here, without counting an effect.
     pub(super) fn would_refuse(&self, from: HostIx, to: HostIx) -> bool {
         let mut rules = self.in_force.iter().map(|id| &self.all[*id as usize]);
         rules.any(|rule| rule.degradation.as_ref().is_some_and(|how| how.refuse) && rule.covers(from, to))

@@ -118,7 +118,7 @@ impl Flags {
         Flags(!self.0)
     }
 
-    /// These flags without the given ones.
+    /// Returns these flags without the given ones.
     pub(crate) const fn without(self, flags: Flags) -> Flags {
         Flags(self.0 & !flags.0)
     }

@@ -49,7 +49,7 @@ pub(crate) type WaitLimit = fn(&Command, i64) -> Result<Option<Option<i64>>, Rep
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum CommandHandler {
     Data(DataHandler),
-    /// The same, but the client may wait until there is something to reply.
+    /// A command on keys whose client may wait until there is something to reply.
     Waiting(DataHandler, WaitLimit),
     Server(ServerHandler),
     Session(SessionHandler),
@@ -62,7 +62,7 @@ pub(crate) enum CommandHandler {
 /// One command of the table.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Declaration {
-    /// Its name, in lower case; of a subcommand with the command before it: `config|get`.
+    /// The command's name in lower case. That of a subcommand begins with its command, as in `config|get`.
     pub(crate) name: &'static str,
     /// How many words it has with its name; a negative number is the least.
     pub(crate) arity: i32,
@@ -167,7 +167,7 @@ impl Declaration {
         self.subcommands.iter().find(|known| known.last_name().as_bytes().eq_ignore_ascii_case(name))
     }
 
-    /// Its flags.
+    /// The command's flags.
     pub(crate) fn flags(&self) -> Flags {
         self.flags
     }
@@ -178,22 +178,22 @@ impl Declaration {
             && matches!(self.run, CommandHandler::Data(_) | CommandHandler::Waiting(..))
     }
 
-    /// The same, with these keys.
+    /// Returns the declaration with these keys.
     pub(crate) const fn keys(self, keys: KeyPlaces) -> Declaration {
         Declaration { keys, ..self }
     }
 
-    /// The same, with these subcommands.
+    /// Returns the declaration with these subcommands.
     pub(crate) const fn subcommands(self, subcommands: &'static [Declaration]) -> Declaration {
         Declaration { subcommands, ..self }
     }
 
-    /// The same, with these tips.
+    /// Returns the declaration with these tips.
     pub(crate) const fn tips(self, tips: &'static str) -> Declaration {
         Declaration { tips, ..self }
     }
 
-    /// Its name without the command before it.
+    /// The name of a subcommand without the command before it.
     pub(crate) fn last_name(&self) -> &'static str {
         self.name.split_once('|').map_or(self.name, |(_, last)| last)
     }

@@ -136,7 +136,7 @@ pub enum DiskJob {
     SnapshotChild,
     /// Saving an RDB snapshot in the foreground (SAVE).
     Snapshot,
-    /// The same for a shutdown.
+    /// Saving an RDB snapshot in the foreground, for a shutdown.
     LastSnapshot,
     /// Storing the RDB snapshot that was received from the master (RP-21).
     ReceivedSnapshot,

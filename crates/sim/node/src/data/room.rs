@@ -22,10 +22,10 @@ const RESTORING_CODE: u64 = 88 * COMPILING;
 const DESCRIPTION: u64 = 32 << 10;
 /// The overhead of a pending entry covers names up to this length.
 const SHORT_NAME: usize = 256;
-/// These have short replies, and a connection would be out of step without them.
+/// These commands have short replies, and a connection would be out of step without them.
 const NEVER_REFUSED: [&str; 9] =
     ["multi", "exec", "discard", "reset", "quit", "ping", "replconf", "psync", "sync"];
-/// These add pending entries, although `maxmemory` does not stop them.
+/// These commands add pending entries, although `maxmemory` does not stop them.
 const DELIVERING: [&str; 3] = ["xreadgroup", "xclaim", "xautoclaim"];
 pub(super) const NO_ROOM_FOR_DATA: &str =
     "OOM rcsim has no memory for more data on this machine; delete keys, or send RCSIM RESET";

@@ -60,7 +60,7 @@ pub(crate) struct MigrationParts<'a> {
     pub(crate) host: &'a mut dyn MigrationHost,
 }
 
-/// The same for a step in which this node may take over slots.
+/// The other parts of the node, lent to slot migration for a step in which this node may take over slots.
 pub(crate) struct TakeoverParts<'a> {
     pub(crate) cluster: &'a mut Cluster,
     pub(crate) data: &'a mut Data,

@@ -50,7 +50,7 @@ impl Cost {
 /// What one command has used.
 struct Usage<'a> {
     micros: u64,
-    /// Its bytes. Redis divides each piece among the keys separately, and drops the remainders.
+    /// The command's bytes. Redis divides each piece among the keys separately, and drops the remainders.
     pieces: &'a [u64],
 }
 

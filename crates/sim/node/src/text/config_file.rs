@@ -63,7 +63,7 @@ pub(crate) struct LineText {
 }
 
 impl ConfigFile {
-    /// Its length in bytes, for which the text is not made.
+    /// Returns the file's length in bytes, without making its text.
     pub fn size(&self) -> usize {
         self.0.size
     }

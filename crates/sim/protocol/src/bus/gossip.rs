@@ -24,9 +24,9 @@ pub struct GossipEntry {
 /// What the times of short entries refer to, in Unix seconds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Origin {
-    /// Their PONGs are counted from here.
+    /// The PONG times of short entries are counted from here.
     pub pong: u32,
-    /// Their pending PINGs were all sent in this second.
+    /// The pending PINGs of short entries were all sent in this second.
     pub ping: u32,
 }
 
@@ -71,7 +71,7 @@ impl ShortEntry {
 /// The entries of a heartbeat, in their order.
 #[derive(Clone, Default)]
 pub struct Gossip {
-    /// Those behind `used` hold what an earlier section left there.
+    /// The encoded entries. The words after `used` hold what an earlier section left there.
     words: Vec<u32>,
     origin: Origin,
     used: u32,

@@ -125,15 +125,15 @@ pub struct Header {
     pub address: AddressIx,
     /// The sender's current epoch.
     pub current_epoch: Epoch,
-    /// Its config epoch; a replica with a known master sends its master's.
+    /// The sender's config epoch; a replica with a known master sends its master's.
     pub config_epoch: Epoch,
     /// A master's replication offset, a replica's applied offset.
     pub offset: Offset,
     /// The slots it claims; a replica sends its master's.
     pub slots: SlotSet,
-    /// Its master, if it is a replica and knows one.
+    /// The sender's master, if it is a replica and knows one.
     pub master: Option<NodeIx>,
-    /// Its complete flag word, MYSELF included (rule FL-12).
+    /// The sender's complete flag word, MYSELF included (rule FL-12).
     pub flags: NodeFlags,
     /// Whether it considers the cluster failed (informational: receivers ignore it, rule ST-10).
     pub cluster_failed: bool,
@@ -247,7 +247,7 @@ pub struct Extensions {
 }
 
 impl Extensions {
-    /// Their length on the wire, in bytes.
+    /// The length of the extensions on the wire, in bytes.
     fn wire_len(&self) -> u32 {
         self.shard.map_or(0, |_| SHARD_LEN)
             + self.forgotten.len() as u32 * FORGOTTEN_LEN
@@ -261,14 +261,14 @@ impl Extensions {
 pub struct Update {
     /// The owner.
     pub node: NodeIx,
-    /// Its config epoch.
+    /// The owner's config epoch.
     pub config_epoch: Epoch,
-    /// Its slots.
+    /// The owner's slots.
     pub slots: SlotSet,
 }
 
 impl Message {
-    /// Its kind.
+    /// The message's kind.
     #[inline]
     pub const fn kind(&self) -> MessageKind {
         match &self.body {
@@ -295,7 +295,7 @@ impl Message {
         }
     }
 
-    /// Its length on the wire, in bytes (rules WR-5 … WR-12).
+    /// The message's length on the wire, in bytes (rules WR-5 … WR-12).
     #[inline]
     pub fn wire_len(&self) -> u32 {
         (if self.header.is_short { SHORT_HEADER_LEN } else { HEADER_LEN })
@@ -313,7 +313,7 @@ impl Message {
 }
 
 impl Heartbeat {
-    /// Its length on the wire: entries, then the hostname extension padded to 8 (rules WR-5, WR-6).
+    /// The heartbeat's length on the wire: entries, then the hostname extension padded to 8 (rules WR-5, WR-6).
     #[inline]
     pub fn wire_len(&self) -> u32 {
         let extension = match &self.hostname {

@@ -16,9 +16,9 @@ pub use table::Rule;
 pub struct RuleInfo {
     /// The rule.
     pub rule: Rule,
-    /// Its name, such as `one-vote-per-epoch`.
+    /// The rule's name, such as `one-vote-per-epoch`.
     pub name: &'static str,
-    /// Its topic, such as `vote`: the part of the node that enforces it.
+    /// The rule's topic, such as `vote`: the part of the node that enforces it.
     pub room: &'static str,
     /// What it ensures.
     pub keeps: &'static str,
@@ -36,7 +36,7 @@ impl Rule {
         &Rule::ALL[self as usize]
     }
 
-    /// Its name.
+    /// The rule's name.
     pub const fn name(self) -> &'static str {
         self.describe().name
     }

@@ -35,9 +35,9 @@ macro_rules! choice {
 choice! {
     /// How redirections and slot maps name a node (rules CF-15, RD-16).
     EndpointType {
-        /// Its IP address.
+        /// By its IP address.
         Ip = "ip",
-        /// Its announced hostname, `?` where it has none.
+        /// By its announced hostname, `?` where it has none.
         Hostname = "hostname",
         /// Nothing: the client keeps the host it asked.
         UnknownEndpoint = "unknown-endpoint",
@@ -66,9 +66,9 @@ impl Allowance {
 choice! {
     /// What a node does when nodes.conf cannot be written (rule DV-4).
     ConfigSaveBehavior {
-        /// It ends.
+        /// The node exits.
         Sync = "sync",
-        /// It goes on.
+        /// The node keeps running.
         BestEffort = "best-effort",
     }
 }

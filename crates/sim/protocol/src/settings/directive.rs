@@ -9,7 +9,7 @@ pub(super) type TextCheck = fn(&str) -> Result<(), Reason>;
 /// One directive of redis.conf, with the values that any release takes; [`Directive::in_release`] gives those of one.
 #[derive(Clone, Copy, Debug)]
 pub struct Directive {
-    /// Its name, in lower case.
+    /// The directive's name, in lower case.
     pub name: &'static str,
     /// Another name that means the same (`slave` for `replica`).
     pub alias: Option<&'static str>,
@@ -19,7 +19,7 @@ pub struct Directive {
     pub range: Option<(i128, i128)>,
     /// The words allowed; empty unless the unit is [`Unit::Choice`].
     pub choices: &'static [&'static str],
-    /// Its default, as redis.conf would write it.
+    /// The directive's default, as redis.conf would write it.
     pub default: &'static str,
     /// When it can be changed.
     pub change: Changeable,
@@ -47,7 +47,7 @@ impl Directive {
         matches!(self.name, "user" | "rename-command")
     }
 
-    /// Its name or its alias, whichever this is in any case; `None` if it is neither.
+    /// The directive's name or its alias, whichever this is in any case; `None` if it is neither.
     pub fn spelling(&self, name: &str) -> Option<&'static str> {
         let mut spellings = [Some(self.name), self.alias].into_iter().flatten();
         spellings.find(|spelling| spelling.eq_ignore_ascii_case(name))
@@ -93,7 +93,7 @@ pub enum Changeable {
 /// Whether this simulator gives a directive effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DirectiveEffect {
-    /// It has the same effect as in Redis.
+    /// The directive has the same effect as in Redis.
     Live,
     /// Accepted and stored, but not implemented yet.
     DataPath,

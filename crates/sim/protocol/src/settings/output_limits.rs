@@ -11,18 +11,18 @@ pub struct OutputLimit {
     pub hard: u64,
     /// The client is closed if it stays above this number of bytes for a while.
     pub soft: u64,
-    /// That while, in seconds.
+    /// How long the client may stay above the soft limit, in seconds.
     pub soft_seconds: i64,
 }
 
 /// The limits of all classes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct OutputLimits {
-    /// Of plain clients.
+    /// The limit for plain clients.
     pub normal: OutputLimit,
-    /// Of replicas.
+    /// The limit for replicas.
     pub replica: OutputLimit,
-    /// Of subscribers.
+    /// The limit for subscribers.
     pub pubsub: OutputLimit,
 }
 

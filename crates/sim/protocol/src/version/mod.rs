@@ -125,7 +125,7 @@ impl Version {
         }
     }
 
-    /// Its name in scenarios.
+    /// The version's name in scenarios.
     pub const fn name(self) -> &'static str {
         Version::ALL[self as usize].1
     }
@@ -217,7 +217,7 @@ impl Version {
         self.model().for_old_replicas().version()
     }
 
-    /// Its vendor.
+    /// The version's vendor.
     pub const fn family(self) -> ServerFamily {
         self.model().family()
     }
@@ -291,7 +291,7 @@ pub struct ChangeInfo {
     pub rule: &'static str,
     /// The versions that have it.
     pub versions: VersionSet,
-    /// Its description.
+    /// The description of the change.
     pub says: &'static str,
 }
 

@@ -66,7 +66,7 @@ impl Model {
         self == Model::of_release(self.family(), (u32::MAX, u32::MAX))
     }
 
-    /// Its name in scenarios.
+    /// The model's name in scenarios.
     pub const fn name(self) -> &'static str {
         Model::ALL[self as usize].1
     }
@@ -142,7 +142,7 @@ impl Model {
         if self.has(Change::RdbSignatureIsValkey) { Model::Valkey81 } else { self }
     }
 
-    /// Its vendor.
+    /// The model's vendor.
     pub const fn family(self) -> ServerFamily {
         match self {
             Model::Redis70 | Model::Redis74 | Model::Redis8 => ServerFamily::Redis,

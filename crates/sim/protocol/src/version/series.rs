@@ -43,7 +43,7 @@ pub struct Series {
     model: Model,
     /// The major and minor number.
     numbers: (u32, u32),
-    /// It decides only which known bugs are fixed.
+    /// The patch number decides only which known bugs are fixed.
     patch: u32,
 }
 

@@ -48,7 +48,7 @@ impl BlockCauses {
 
     /// Notes that a script has run for this period, and continues.
     pub(super) fn note_script(&mut self, script: Range<u64>) {
-        // Its time slices have been noted as calls of their own.
+        // The script's time slices have been noted as calls of their own.
         while self.blocks.pop_if(|last| last.from_ns >= script.start).is_some() {}
         self.push(BlockCause::Script, script);
     }

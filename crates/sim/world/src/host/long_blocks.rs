@@ -32,7 +32,7 @@ impl LongBlocks {
         let (cause, from_ns) = self.causes.end_call(blocked_since.unwrap_or(now).0..now.0);
         let Some(since) = blocked_since else { return };
         if !self.script.is_empty() && since.0 == self.script.end {
-            // It is a time slice, which may be the last one of a process that is killed.
+            // The block is a script's time slice, which may be the last one of a process that is killed.
             self.script.end = now.0;
             // An fsync directly after the script keeps its own cause.
             if cause == BlockCause::Unknown {

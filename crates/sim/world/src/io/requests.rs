@@ -61,7 +61,7 @@ struct Connection {
     active_ns: u64,
     /// The commands that are held back.
     unsent: VecDeque<(Command, Sent)>,
-    /// They do not leave before this time.
+    /// The commands that are held back do not leave before this time.
     held_until: Nanos,
     /// Whether the sender's half-close waits behind them.
     has_unsent_end: bool,
@@ -208,7 +208,7 @@ impl Requests {
         for (command, queued, sent) in connection.open_requests() {
             sender.note_unanswered(sent.number, (command, queued), end, now_ns);
         }
-        // Its node may die before the replies show whose changes these are.
+        // The connection's node may die before the replies show whose changes these are.
         if !connection.changes.is_empty() {
             connection.conversation.waiting().iter().for_each(|asked| sender.doubt_changes(asked));
         }

@@ -274,7 +274,7 @@ impl Application {
 
 /// Results.
 impl Application {
-    /// Its state for reports, without the judgement whether it has met a fault.
+    /// The application's state for reports, without the judgement whether it has met a fault.
     pub(super) fn describe(&self, io: &Io) -> rcsim_observe::Application {
         let mut described = rcsim_observe::Application::default();
         (described.name, described.client) = (io.directory.name(self.host).to_owned(), self.tally.client());
@@ -290,7 +290,7 @@ impl Application {
         described
     }
 
-    /// Its requests, including those that hang at `now_ns`.
+    /// The application's requests, including those that hang at `now_ns`.
     pub(super) fn tally(&self, now_ns: u64, hosts: &Hosts, io: &Io) -> Tally {
         let mut tally = self.tally.clone();
         let limit_ns = self.overdue_before_ns(now_ns);

@@ -56,7 +56,7 @@ pub(super) struct Start {
     pub(super) terminal: TerminalIx,
     pub(super) incarnation: u32,
     pub(super) entry: usize,
-    /// Its index in the journal's list of programs.
+    /// The program's index in the journal's list of programs.
     pub(super) journal_index: usize,
 }
 
@@ -75,7 +75,7 @@ pub(super) struct Process {
     printer: Printer,
     /// The times of the timers in the event queue.
     timers: BTreeSet<Nanos>,
-    /// Those that the program has got last.
+    /// The host names, with their addresses, that the program was given last.
     host_names: BTreeMap<String, IpAddr>,
     is_paused: bool,
 }

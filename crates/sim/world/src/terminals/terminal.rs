@@ -32,7 +32,7 @@ use crate::timeline::ClusterContext;
 
 /// The exit status that a shell shows for a program killed by SIGKILL.
 const KILLED_STATUS: i32 = 128 + 9;
-/// The same for SIGTERM.
+/// The exit status that a shell shows for a program killed by SIGTERM.
 const TERMINATED_STATUS: i32 = 128 + 15;
 
 /// A host that runs programs, or that carries the connections of an external client.

@@ -26,7 +26,7 @@ pub(crate) struct Triggers {
     followers: BTreeMap<u32, Follower>,
     /// For each entry that has not run yet, the entries that must come after it, in ascending order.
     followers_by_predecessor: LiteMap<usize, Vec<u32>>,
-    /// The same for the entries that must come after the end of an entry.
+    /// For each entry, the entries that must come after its end.
     followers_by_ending: LiteMap<usize, Vec<u32>>,
     /// The `stop` entries whose end others wait for, each with the nodes whose process has not exited yet.
     stopping: Vec<(usize, Vec<Place>)>,

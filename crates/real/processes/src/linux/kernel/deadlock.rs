@@ -25,7 +25,7 @@ impl Kernel {
     pub(super) fn count_sleeps(&mut self, call: &Call<'_>) {
         let thread = self.threads.current();
         match (thread.task(), call.number) {
-            // Its calls depend on the heap, which queries change.
+            // The allocator's calls depend on the heap, which queries change.
             _ if thread.is_allocator() => {}
             (Task::Child, _) | (_, request::COMPUTE) => {}
             (Task::MainThread, libc::SYS_nanosleep | libc::SYS_clock_nanosleep) => {

@@ -76,7 +76,7 @@ pub(super) struct Descriptors {
     handles: Vec<Option<Handle>>,
     /// All descriptors below this one are in use.
     first_unused: usize,
-    /// Those with FD_CLOEXEC.
+    /// The descriptors that have the flag FD_CLOEXEC.
     closed_on_exec: BTreeSet<usize>,
 }
 

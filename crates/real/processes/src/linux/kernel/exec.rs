@@ -154,7 +154,8 @@ impl Kernel {
             let path = self.path(libc::AT_FDCWD, &command.path)?;
             let opened = match self.disk().get(&path)? {
                 File::Directory(_) => return fail(libc::EACCES),
-                // It is static. Python starts it to find libraries, and has other ways.
+                // ldconfig is linked statically, so it cannot be simulated. Python starts it to find libraries, and has
+                // other ways.
                 _ if path.ends_with("bin/ldconfig") => return fail(libc::ENOENT),
                 File::Real { path: real, .. } if runnable::is_elf(real) => {
                     runnable::open(Path::new(real), &String::from_utf8_lossy(&command.path))

@@ -32,7 +32,7 @@ pub(super) struct Thread {
     pub(super) id: i32,
     /// The slot of its process.
     pub(super) slot: usize,
-    /// Its index in the library's table.
+    /// The thread's index in the library's table.
     pub(super) index: usize,
     pub(super) name: Vec<u8>,
     pub(super) signals: ThreadSignals,
@@ -52,14 +52,14 @@ pub(super) struct Thread {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum State {
-    /// It has not run yet, so it cannot handle a signal.
+    /// The thread has not run yet, so it cannot handle a signal.
     New,
     Running,
-    /// Its call has this result.
+    /// The thread's call has this result.
     Ready(i64),
-    /// Its call is executed at this time.
+    /// The thread's call is executed at this time.
     Delayed(u64),
-    /// Its call is executed when no other thread can run.
+    /// The thread's call is executed when no other thread can run.
     Yielding,
     Blocked(Blocker, Option<u64>),
 }

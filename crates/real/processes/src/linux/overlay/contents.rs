@@ -27,7 +27,7 @@ pub(super) struct Window {
 pub(super) struct Windows {
     /// `None` in a copy of a disk.
     memory: Option<MappedMemory>,
-    /// Those of deleted files, which may still be mapped.
+    /// The windows of deleted files, which may still be mapped.
     abandoned: Vec<u32>,
     newly_abandoned_bytes: u64,
 }

@@ -26,7 +26,7 @@ impl Overlay {
         Vec::from_iter(self.changed_nodes(directory).into_iter().map(|(path, _)| path))
     }
 
-    /// The same with their contents, in a [copy](Overlay::copy) of a disk.
+    /// The written files with their contents, in a [copy](Overlay::copy) of a disk.
     pub(in crate::linux) fn written_files(&self, directory: &str) -> Vec<(String, Arc<Vec<u8>>)> {
         Vec::from_iter(self.changed_nodes(directory).into_iter().filter_map(
             |(path, node)| match &node.file {

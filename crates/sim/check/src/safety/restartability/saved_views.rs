@@ -61,7 +61,7 @@ impl Owners {
 #[derive(Clone, Default)]
 pub(super) struct SavedViews {
     views: LiteMap<Place, SavedView>,
-    /// The same for processes that were killed. The next process may save before it reports its start.
+    /// The last saved views of processes that were killed. The next process may save before it reports its start.
     left_behind: LiteMap<Place, SavedView>,
 }
 

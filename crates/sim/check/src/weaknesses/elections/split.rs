@@ -86,7 +86,7 @@ pub(super) fn pong_from_the_future(violation: &Violation, scene: Scene<'_>) -> O
     let others = scene.facts.places().filter(|place| *place != split.lower).filter(is_believed);
     let (error_ns, leader) = others.map(|place| (highest_error_ns(place), place)).max()?;
     let lead_ns = u64::try_from(error_ns - own_error_ns).ok().filter(|it| *it > 0)?;
-    // Its own jumps back during the limit add to the delay.
+    // The node's own jumps back during the limit add to the delay.
     let size_ns = lead_ns.min(longest_ns) + own_jumps().map(|it| it.min(0).unsigned_abs()).sum::<u64>();
     // A drift or an initial offset has no event, so the cause is then the successor's claim.
     let jump =

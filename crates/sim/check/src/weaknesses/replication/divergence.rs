@@ -141,7 +141,7 @@ pub(super) fn cut_import_request(violation: &Violation, scene: Scene<'_>) -> Opt
     missed_import(violation.detail()?, scene)
 }
 
-/// Such a replica applies nothing more, but can still be promoted.
+/// A replica that has got a cut request applies nothing more, but can still be promoted.
 pub(super) fn lost_after_cut_request(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let fate = &violation.detail::<LostWrite>()?.fate;
     let mut records = scene.records_until(fate.event.as_ref()?.place?, fate.garbled_ns?);

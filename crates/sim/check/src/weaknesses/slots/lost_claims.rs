@@ -252,7 +252,8 @@ pub(super) fn deleted_by_its_owner(case: &Case<'_>) -> Option<Mark> {
     losses.find_map(|loss| own_deletion(case, loss.to.or(loss.loser)?)).map(|it| case.mark(&it.record))
 }
 
-/// Such a promotion has not happened; the missing failover is for L4 to judge.
+/// A promotion that nobody learned of before the node restarted has in effect not happened. The missing failover is for L4
+/// to judge.
 pub(super) fn unannounced_promotion(case: &Case<'_>) -> Option<Mark> {
     let gain = case.last_gain().filter(|gain| gain.cause == BindCause::Promotion)?;
     let is_known =

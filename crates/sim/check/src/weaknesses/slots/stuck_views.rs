@@ -130,7 +130,7 @@ pub(super) fn silent_owner(case: &Case<'_>) -> Option<Mark> {
         }
         let cause = match case.scene.find_running(rival) {
             None => case.records_of(rival).find(|it| is_silence(&it.event)),
-            // Neither has the other's new address (HS-9).
+            // Neither node has the other's new address (HS-9).
             Some((home, _))
                 if home != side.place
                     && side.view.peer(rival).is_some()

@@ -66,7 +66,7 @@ impl ConsumerGroup {
         self.by_age.range(..=(latest_ms, u64::MAX)).map(|(_, id)| (*id, &self.pending[id]))
     }
 
-    /// Its consumers, by name.
+    /// The group's consumers, by name.
     pub fn consumers(&self) -> &BTreeMap<Bytes, StreamConsumer> {
         &self.consumers
     }

@@ -49,7 +49,8 @@ pub struct StreamNode {
     deleted: usize,
     /// The encoded size of the entries, in bytes.
     bytes: usize,
-    /// Its string in an RDB file, without and with compression. Old nodes rarely change, and every save writes them.
+    /// The stream node's string in an RDB file, without and with compression. Old nodes rarely change, and every save
+    /// writes them.
     saved: [OnceLock<Vec<u8>>; 2],
 }
 

@@ -79,7 +79,7 @@ impl LineText {
             && (&self.hostname, &self.names, &self.client_ip) == (&details.hostname, &details.names, &details.client_ip)
             && self.shard == cluster.shards.of(node)
             && self.version == cluster.behaviour.version
-            // Such a line lists my open slots. Gossip can copy that flag to another node.
+            // A line with the flag MYSELF lists my open slots. Gossip can copy that flag to another node.
             && !self.flags.any(NodeFlags::MYSELF)
     }
 }

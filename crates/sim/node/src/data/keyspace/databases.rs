@@ -31,7 +31,7 @@ impl Keyspace {
         let mut others = take(&mut self.others);
         let next = others.remove(&id).unwrap_or_else(|| Keyspace { id, ..Keyspace::default() });
         let mut previous = replace(self, next);
-        // These belong to the node, and stay with the selected database.
+        // The following fields belong to the node, and stay with the selected database.
         swap(&mut self.journal, &mut previous.journal);
         swap(&mut self.functions, &mut previous.functions);
         self.use_clock = previous.use_clock;

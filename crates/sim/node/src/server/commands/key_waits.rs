@@ -60,7 +60,7 @@ pub(crate) fn deadline_from_first_argument(
     parse_deadline(command, 1, now_ms)
 }
 
-/// The same pop with only this key; `None` for commands that do not choose among several keys.
+/// Returns a pop command with only this key; `None` for commands that do not choose among several keys.
 fn pop_from_one_key(declaration: &Declaration, command: &Command, key: &[u8]) -> Option<Command> {
     match declaration.name {
         "blpop" | "brpop" | "bzpopmin" | "bzpopmax" => {

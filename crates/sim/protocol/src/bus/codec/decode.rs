@@ -171,7 +171,7 @@ enum RawBody {
     Heartbeat(MessageKind, Vec<RawEntry>, ReadExtensions),
     Fail(NodeId),
     Update(Epoch, NodeId, SlotSet),
-    /// One that names no node.
+    /// A body that names no node, and therefore needs no interning.
     Complete(Body),
 }
 

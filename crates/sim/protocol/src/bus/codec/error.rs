@@ -16,10 +16,10 @@ pub enum FrameError {
 /// The packet must be ignored (rules PK-2 … PK-6 and the deviations of [the codec](super)).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum DecodeError {
-    /// It is not a packet at all.
+    /// The bytes are not a packet at all.
     #[error(transparent)]
     Frame(#[from] FrameError),
-    /// It says that it has `says` bytes, and has `has` (rule PK-3).
+    /// The packet says that it has `says` bytes, and has `has` (rule PK-3).
     #[error("the packet says that it has {says} bytes, and has {has}")]
     Truncated {
         /// The length in its header.
@@ -33,7 +33,7 @@ pub enum DecodeError {
     /// A type that does not exist in 7.0 (rule PK-6).
     #[error("packet types are 0 to 10, not {0}")]
     UnknownType(u16),
-    /// Its length does not fit its type and contents (rule PK-6).
+    /// The packet's length does not fit its type and contents (rule PK-6).
     #[error("a packet with these contents has not {0} bytes")]
     Length(u32),
     /// An extension whose length is no multiple of 8, below 8, or beyond the end (rules WR-6, PK-6).

@@ -9,7 +9,7 @@ use crate::arguments::{Splitter, quoted};
 pub struct ConfigWord {
     /// The text, without quotes and escapes; invalid characters are replaced.
     pub text: String,
-    /// Its position in the line, in bytes, including quotes.
+    /// The word's position in the line, in bytes, including quotes.
     pub at: Range<usize>,
 }
 

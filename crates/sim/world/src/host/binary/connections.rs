@@ -61,9 +61,9 @@ enum Peer {
     MayLag,
     /// A client, which may close with a reset at any time (SO_LINGER).
     Client,
-    /// It has closed its end with a reset, which arrives next.
+    /// The peer has closed its end with a reset, which arrives next.
     Resets,
-    /// It has closed its end, and answers further bytes with a reset.
+    /// The peer has closed its end, and answers further bytes with a reset.
     HasClosed,
 }
 

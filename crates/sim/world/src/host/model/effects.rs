@@ -293,7 +293,7 @@ impl ModelProcess {
         let connection = match opener.map(|(host, label)| (host, SocketUse::from_label(label))) {
             Some((host, Some(SocketUse::ClientSide(number)))) if Some(host) == real_clients => Some(number),
             Some((_, Some(SocketUse::Application(stream)))) => Some(stream.0),
-            // Its sender has closed the connection. No reply arrives on one with this number.
+            // The application has closed the connection. No reply arrives on a connection with this number.
             _ => self.sockets.of_applications.contains(&client).then_some(u32::MAX),
         };
         let recorded =

@@ -304,7 +304,7 @@ impl ModelProcess {
         self.node.note_unsent_to_client(client, bytes)
     }
 
-    /// The same for an application. The node checks the limit itself.
+    /// Tells the node the size of an application's output buffer. The node checks the limit itself.
     pub(crate) fn note_unsent_to_application(&mut self, socket: Socket, bytes: u64) {
         if let Some(SocketUse::Client(client)) = self.socket_use(socket) {
             self.node.note_unsent_to_application(client, bytes);

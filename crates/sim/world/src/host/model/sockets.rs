@@ -20,7 +20,7 @@ pub(super) struct Sockets {
     links: Vec<Option<LinkSocket>>,
     /// Connections that clients and replicas opened to the client port.
     pub(super) clients: LiteMap<ConnectionId, ConnId>,
-    /// Those of them that an application or a real client has opened. The network forgets that when one is reset.
+    /// The client connections that an application or a real client has opened. The network forgets that when one is reset.
     pub(super) of_applications: BTreeSet<ConnectionId>,
     /// A replica's connection to its master.
     pub(super) master: Option<ConnId>,

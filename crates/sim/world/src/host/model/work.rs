@@ -20,13 +20,13 @@ use crate::payload::Payload;
 
 /// A replica can send its master a newline only each time it has loaded this many bytes.
 const LOADED_PER_NEWLINE: u64 = 2 << 20;
-/// It sends at most one in this time.
+/// A loading replica sends at most one newline in this time.
 const NEWLINE_INTERVAL_NS: u64 = 1_000_000_000;
 /// The time to delete one old key before a snapshot is loaded. 1.0 s were measured for 1.5 million keys.
 const FLUSH_NS_PER_KEY: u64 = 660;
 /// The retry interval while a socket is full, or while a process is blocked and cannot learn that work has finished.
 const RETRY_INTERVAL: Span = Span::from_millis(10);
-/// The same for transfers of bulk, which the usual interval would limit to 200 MB/s.
+/// The retry interval for transfers of bulk, which the usual interval would limit to 200 MB/s.
 const BULK_RETRY_INTERVAL: Span = Span::from_millis(2);
 /// The retry interval for a Lua script whose process is in the middle of an event loop iteration.
 const SCRIPT_RETRY_INTERVAL: Span = Span::from_micros(70);

@@ -84,7 +84,7 @@ fn cut(bytes: &[u8], most: usize) -> Vec<u8> {
     if bytes.len() <= most {
         return bytes.to_vec();
     }
-    // Not inside a character of UTF-8.
+    // The cut must not fall inside a UTF-8 character.
     let end = (most - 3..=most).rfind(|at| bytes[*at] & 0xC0 != 0x80).unwrap_or(most);
     [&bytes[..end], CUT_MARK.as_bytes()].concat()
 }

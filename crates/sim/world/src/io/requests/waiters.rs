@@ -18,7 +18,7 @@ pub(crate) struct Hit {
     pub(crate) host: HostIx,
     pub(crate) node: Option<Place>,
     pub(crate) moment: RequestMoment,
-    /// Its first key.
+    /// The request's first key.
     pub(crate) key: Option<Vec<u8>>,
     /// As in the record.
     pub(super) number: u64,
@@ -43,7 +43,7 @@ pub(super) struct Waiters {
     hits: BTreeMap<usize, Hit>,
     /// The entries whose fault is not in place yet.
     holding: Vec<usize>,
-    /// Those of them that hold nothing but their reply, while its node is paused.
+    /// The entries among `holding` that hold nothing but their reply, while its node is paused.
     holding_reply: Vec<usize>,
 }
 

@@ -259,7 +259,8 @@ impl Stream {
         self.node.is_some_and(|node| is_silent(node, host, hosts, io)) && self.pending_request().is_some()
     }
 
-    /// Its wait, if that has lasted since before `limit_ns` and is more than a healthy node's wait for data.
+    /// Returns the stream's wait, if that has lasted since before `limit_ns` and is more than a healthy node's wait for
+    /// data.
     pub(super) fn stuck_request(
         &self,
         limit_ns: u64,

@@ -56,7 +56,7 @@ impl Tally {
         &self.misses
     }
 
-    /// The same by reason.
+    /// The requests that were not served, grouped by reason.
     pub fn failures(&self) -> Vec<ClientFailure> {
         self.failures.clone().into_sorted_groups()
     }

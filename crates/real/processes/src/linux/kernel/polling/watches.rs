@@ -13,7 +13,7 @@ pub(super) struct Watches {
     /// Each after its number in the order of addition.
     all: BTreeMap<Key, (u64, Watch)>,
     by_file: BTreeSet<(Handle, i32)>,
-    /// Those that may have events, by their number.
+    /// The watches that may have events, by their number.
     awake: BTreeMap<u64, Key>,
     added: u64,
 }

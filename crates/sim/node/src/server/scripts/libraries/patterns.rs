@@ -118,7 +118,7 @@ fn start_iteration(
     if steps.is_some() && quantifiers <= SHALLOW_QUANTIFIERS {
         return Ok(results);
     }
-    // They are kept in the registry, because Rust can hold only a few thousand Lua values at once.
+    // The iterator's values are kept in the registry, because Rust can hold only a few thousand Lua values at once.
     let kept =
         [text, pattern, results.pop_front().unwrap_or(Value::Nil), Value::Function(original.pcall.clone())];
     let kept = lua.create_registry_value(lua.create_sequence_from(kept)?)?;

@@ -71,7 +71,8 @@ struct Conversion<'a> {
 }
 
 impl<'a> Conversion<'a> {
-    /// Also returns the text after it. A flag or digit beyond Lua's limits becomes the letter, or gives `None`.
+    /// Parses a conversion, and also returns the text after it. A flag or digit beyond Lua's limits becomes the letter, or
+    /// gives `None`.
     fn parse(text: &'a [u8]) -> Option<(Conversion<'a>, &'a [u8])> {
         let (flags, rest) = text.split_at(text.iter().take_while(|byte| FLAGS.contains(byte)).count());
         let (width, rest) = two_digits(rest);
