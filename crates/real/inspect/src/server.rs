@@ -161,7 +161,7 @@ impl InspectedServer {
         WriteCount::query(self.process())
     }
 
-    /// When its keys expire. If some do and a key has changed, this takes a snapshot.
+    /// When the server's keys expire. If some do and a key has changed, this takes a snapshot.
     ///
     /// # Errors
     /// The reason why there is no snapshot, as a clause.

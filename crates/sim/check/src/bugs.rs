@@ -60,9 +60,9 @@ pub struct Bug {
 /// How a bug is demonstrated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Demonstration {
-    /// By the scenario with this name.
+    /// The scenario with this name shows the bug.
     By(&'static str),
-    /// By no scenario, for this reason.
+    /// No scenario shows the bug, for this reason.
     Not(&'static str),
 }
 
@@ -71,7 +71,7 @@ pub enum Demonstration {
 pub struct Avoidance {
     /// What is left out, in Markdown.
     pub left_out: &'static str,
-    /// What it would cause, as a sentence.
+    /// What would happen if it were not left out, as a sentence.
     pub reason: &'static str,
     /// The releases for which it is left out.
     pub releases: ReleaseRanges,
@@ -170,19 +170,19 @@ impl Bug {
         format!("{}{}", if self.is_weakness() { "W-" } else { "" }, self.id)
     }
 
-    /// Whether its report is [confidential](BugReport::is_confidential), so that its record leaves out the details.
+    /// Whether the bug's report is [confidential](BugReport::is_confidential), so that its record leaves out the details.
     pub fn is_confidential(&self) -> bool {
         self.report.as_ref().is_some_and(BugReport::is_confidential)
     }
 
-    /// Whether it is a known weakness, whose ID may have the prefix `W-`.
+    /// Whether the bug is a known weakness, whose ID may have the prefix `W-`.
     pub const fn is_weakness(&self) -> bool {
         self.topic.is_some()
     }
 }
 
 impl BugReport {
-    /// Whether it shows how to crash or hang a server, or read its memory, and upstream has not been told.
+    /// Whether the report shows how to crash or hang a server, or read its memory, and upstream has not been told.
     pub fn is_confidential(&self) -> bool {
         self.state == UpstreamState::Untold && self.harm != Harm::Other
     }

@@ -72,7 +72,7 @@ pub enum Scope {
 }
 
 impl InvariantInfo {
-    /// Whether it can only be judged if all members of the cluster are simulated.
+    /// Whether the invariant can only be judged if all members of the cluster are simulated.
     pub fn is_about_all_members(&self) -> bool {
         self.scope == Scope::AllMembers
     }

@@ -80,7 +80,7 @@ pub(crate) struct ValueChange {
     /// The field of a hash, or the member of a sorted set.
     pub(crate) field: Option<Arc<str>>,
     pub(crate) value: u64,
-    /// How long it lives, in ms, if not for ever.
+    /// How long the value lives, in ms, if not for ever.
     pub(crate) for_ms: Option<u64>,
 }
 

@@ -11,10 +11,10 @@ use crate::invariant::Invariant;
 
 #[derive(Clone, Default)]
 pub(crate) struct Deadlines {
-    /// By checker, in ns.
+    /// The deadline of each checker, in ns.
     due_ns: Vec<Option<u64>>,
     earliest_ns: Option<u64>,
-    /// What they were computed from; `None` if they may be outdated.
+    /// What the deadlines were computed from; `None` if they may be outdated.
     basis: Option<Basis>,
 }
 

@@ -34,11 +34,11 @@ pub struct OperationLog {
 /// How many operations ended in each way.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Outcomes {
-    /// With a reply that reported success.
+    /// The number of operations whose reply reported success.
     pub ok: u64,
     /// Refused.
     pub failed: u64,
-    /// Without a reply.
+    /// The number of operations without a reply.
     pub unknown: u64,
 }
 

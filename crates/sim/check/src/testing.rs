@@ -62,11 +62,11 @@ pub(crate) struct FakeNode {
     pub(crate) migrating: BTreeMap<Slot, NodeIx>,
     pub(crate) importing: BTreeMap<Slot, NodeIx>,
     pub(crate) keys: BTreeMap<Slot, usize>,
-    /// When it last heard from any peer, in Unix ms.
+    /// When the node last heard from any peer, in Unix ms.
     pub(crate) data_received_ms: Option<i64>,
-    /// When it sent an unanswered PING to every peer, in Unix ms.
+    /// When the node sent an unanswered PING to every peer, in Unix ms.
     pub(crate) ping_sent_ms: Option<i64>,
-    /// When it last read a PONG from any peer, in Unix ms.
+    /// When the node last read a PONG from any peer, in Unix ms.
     pub(crate) pong_read_ms: Option<i64>,
 }
 

@@ -28,7 +28,7 @@ const RESTART_PAUSE: Span = Span::from_secs(4);
 pub struct Audit {
     /// All nodes of the cluster.
     pub nodes: Vec<AuditedNode>,
-    /// How often it looks at the cluster before it reports a flaw.
+    /// How often the audit looks at the cluster before it reports a flaw.
     pub rounds: u32,
     /// The command that ends each node. Without one, the masters reload their data.
     pub shutdown: Option<&'static str>,

@@ -62,11 +62,11 @@ pub struct FailureReason {
 pub struct Unanswered {
     /// The number of overdue operations.
     pub count: u64,
-    /// Whether they were sent. The others never started, because they were due behind operations without a reply.
+    /// Whether the operations were sent. The others never started, because they were due behind operations without a reply.
     pub is_sent: bool,
     /// When the oldest of them was due, in ns.
     pub since_ns: u64,
-    /// What they are waiting for.
+    /// What the operations are waiting for.
     pub failure: FailureReason,
 }
 
@@ -118,7 +118,7 @@ pub enum ClientEffect {
         operation: Operation,
         /// The address of the node that replied last, if any.
         answered_by: Option<SocketAddr>,
-        /// Why it failed; `None` if it succeeded.
+        /// Why the operation failed; `None` if it succeeded.
         failure: Option<FailureReason>,
     },
     /// Operations were due but could not start, and the client will not catch up on them.

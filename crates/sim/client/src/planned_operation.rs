@@ -19,9 +19,9 @@ pub(crate) struct PlannedOperation {
     pub(crate) slot: Slot,
     /// The kind of operation.
     pub(crate) kind: OperationKind,
-    /// Whether its keys are reserved until it ends.
+    /// Whether the operation's keys are reserved until it ends.
     pub(crate) takes_keys: bool,
-    /// Whether it may wait for an element (BLPOP). It needs a connection of its own, and is not sent again.
+    /// Whether the operation may wait for an element (BLPOP). It needs a connection of its own, and is not sent again.
     pub(crate) blocks: bool,
     /// The first command. Most operations have no other.
     first: Command,

@@ -30,7 +30,7 @@ pub(crate) enum PendingRequest {
 /// A connection that was closed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ClosedConnection {
-    /// Whether its requests had been sent.
+    /// Whether the connection's requests had been sent.
     pub(crate) sent: bool,
     /// The requests without a reply, oldest first.
     pub(crate) requests: Vec<PendingRequest>,
@@ -40,7 +40,7 @@ pub(crate) struct ClosedConnection {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct ConnectionTarget {
     pub(crate) address: SocketAddr,
-    /// For reads from a replica.
+    /// Whether the connection is for reads from a replica.
     pub(crate) readonly: bool,
     /// For the commands of this operation, which may wait for an element and would hold up all others.
     pub(crate) blocking: Option<u32>,

@@ -13,7 +13,7 @@ pub struct Profile {
     pub name: &'static str,
     /// The version of the library that it describes.
     pub version: &'static str,
-    /// How it differs from others, in one sentence.
+    /// How the profile differs from others, in one sentence.
     pub doc: &'static str,
     /// The documentation on which it is based.
     pub source: &'static str,

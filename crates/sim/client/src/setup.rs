@@ -16,7 +16,7 @@ pub struct ClientSetup {
     pub name: Arc<str>,
     /// The nodes to ask for the first slot map, in this order; at least one.
     pub seeds: Vec<SocketAddr>,
-    /// How it reacts to redirections, errors and timeouts.
+    /// How the client reacts to redirections, errors and timeouts.
     pub policy: Policy,
     /// The password of the user `default`.
     pub password: Option<Arc<str>>,
@@ -107,7 +107,7 @@ pub enum WorkloadKind {
 }
 
 impl WorkloadKind {
-    /// How long its commands may wait for an element, in ns.
+    /// How long the workload's commands may wait for an element, in ns.
     pub const fn blocks_ns(self) -> u64 {
         match self {
             WorkloadKind::Streams | WorkloadKind::Queues => BLOCK_MS * 1_000_000,

@@ -78,7 +78,7 @@ pub struct FsyncOp(u64);
 /// When an fsync completes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum FsyncAnswer {
-    /// At this time, by calling [`Disk::complete`].
+    /// The fsync ends at this time, when the caller calls [`Disk::complete`].
     At(FsyncOp, Nanos),
     /// After the fault has ended; [`Disk::lift`] then returns the time.
     Stalled(FsyncOp),

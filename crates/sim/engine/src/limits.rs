@@ -20,7 +20,7 @@ impl RunLimits {
     /// No limits: the run ends when the queue is empty, or by [`crate::Schedule::stop`].
     pub const UNLIMITED: Self = Self { events: u64::MAX, until: Nanos::MAX };
 
-    /// Only a limit of virtual time.
+    /// Limits that end a run only at a virtual time.
     pub const fn until(until: Nanos) -> Self {
         Self { events: u64::MAX, until }
     }

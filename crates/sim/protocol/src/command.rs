@@ -109,7 +109,7 @@ impl Command {
         self.word(index).is_some_and(|word| has_length(word) && are_alike(word, text.as_bytes()))
     }
 
-    /// Whether its name [is](Command::is) one of these.
+    /// Whether the command's name [is](Command::is) one of these.
     #[inline]
     pub fn is_any(&self, names: &[&str]) -> bool {
         let name = self.name();

@@ -20,7 +20,7 @@ use crate::served::Served;
 pub struct NodeIx(pub u32);
 
 impl NodeIx {
-    /// As an index into tables by node.
+    /// The node's number as an index into tables by node.
     #[inline]
     pub const fn index(self) -> usize {
         self.0 as usize

@@ -70,7 +70,7 @@ impl Reply {
         Reply::Bulk(text.as_ref().to_vec())
     }
 
-    /// Whether it is an error.
+    /// Whether the reply is an error.
     pub fn is_error(&self) -> bool {
         matches!(self, Reply::Error(_))
     }
@@ -105,7 +105,7 @@ impl Reply {
     }
 }
 
-/// Without line ends.
+/// Returns the text without line ends.
 fn one_line(text: Cow<'static, str>) -> Cow<'static, str> {
     if text.contains(['\r', '\n']) { text.replace(['\r', '\n'], " ").into() } else { text }
 }

@@ -27,11 +27,11 @@ pub struct Served {
 /// The memory that is left, in bytes. Negative after a command whose size could not be foreseen.
 #[derive(Clone, Copy, Debug)]
 pub struct Room {
-    /// For more data in the masters.
+    /// The room for more data in the masters.
     pub data: i64,
-    /// For replies, until the gateway has sent them.
+    /// The room for replies, until the gateway has sent them.
     pub replies: i64,
-    /// For messages to subscribers and monitors.
+    /// The room for messages to subscribers and monitors.
     pub messages: i64,
     /// For the Lua values of one script; every node may run one.
     pub script: i64,

@@ -60,7 +60,7 @@ impl Span {
         Self(seconds.saturating_mul(1_000_000_000))
     }
 
-    /// In nanoseconds.
+    /// The duration in nanoseconds.
     pub const fn as_nanos(self) -> u64 {
         self.0
     }

@@ -52,7 +52,7 @@ const GREP: &str = "E=extended-regexp F=fixed-strings !P=perl-regexp i=ignore-ca
     x=line-regexp q=quiet=silent s=no-messages c=count o=only-matching n=line-number h=no-filename a=text e:=regexp \
     m:=max-count A:=after-context B:=before-context C:=context";
 
-/// Sorted by name.
+/// All commands that the shell implements, sorted by name.
 pub(crate) static COMMANDS: &[CommandEntry] = commands! {
     "." Special "*" later control::source;
     ":" Special "*" now control::succeed;

@@ -159,7 +159,7 @@ impl Call {
 
 /// The machine that a script runs on.
 pub trait Machine: Send + Sync {
-    /// Whether it has this program. The shell asks before it looks for a tool of its own.
+    /// Whether the machine has this program. The shell asks before it looks for a tool of its own.
     fn has(&self, program: &str) -> bool;
 
     /// Runs a program that it has.

@@ -38,7 +38,7 @@ impl Parameter {
         self.index.as_ref().map_or_else(|| Some(self.name.clone()), Word::literal)
     }
 
-    /// Whether it stands for all arguments, or for all elements of an array.
+    /// Whether the parameter stands for all arguments, or for all elements of an array.
     fn is_all(&self) -> bool {
         matches!(self.selector().as_deref(), Some("@" | "*"))
     }

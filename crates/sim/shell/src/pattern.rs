@@ -10,7 +10,7 @@ enum Token {
     Letter(char),
     AnyLetter,
     AnyText,
-    /// Whether it is negated, and its ranges.
+    /// A set of letters: whether it is negated, and its ranges.
     Set(bool, Vec<(char, char)>),
 }
 

@@ -11,7 +11,7 @@ pub type List = Vec<Statement>;
 pub struct Statement {
     /// Pipelines that are joined by `&&` and `||`.
     pub chain: Chain,
-    /// Whether it ends with `&`.
+    /// Whether the statement ends with `&`.
     pub in_background: bool,
 }
 
@@ -29,18 +29,18 @@ pub struct Chain {
 pub struct Pipeline {
     /// Whether `!` stands before it.
     pub negated: bool,
-    /// At least one.
+    /// The commands of the pipeline; there is at least one.
     pub commands: Vec<ShellCommand>,
 }
 
 /// A command with its redirections.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ShellCommand {
-    /// What it is.
+    /// The kind of command, with its parts.
     pub kind: CommandKind,
-    /// In their order.
+    /// The command's redirections, in their order.
     pub redirections: Vec<Redirection>,
-    /// Where its first word stands in the text.
+    /// Where the command's first word stands in the text.
     pub at: Range<usize>,
 }
 
@@ -49,7 +49,7 @@ pub struct ShellCommand {
 pub enum CommandKind {
     /// Assignments, and the words of a command.
     Simple {
-        /// Before the words.
+        /// The assignments before the words.
         assignments: Vec<Assignment>,
         /// None if there are only assignments.
         words: Vec<Word>,
@@ -64,7 +64,7 @@ pub enum CommandKind {
     Loop {
         /// The condition.
         condition: List,
-        /// Whether it ends at a success: `until`.
+        /// Whether the loop ends at a success: `until`.
         until: bool,
         /// What is repeated.
         body: List,
@@ -117,7 +117,7 @@ pub struct Assignment {
     pub name: String,
     /// `NAME[index]=value`.
     pub index: Option<Word>,
-    /// Whether it is `+=`.
+    /// Whether the assignment uses `+=`.
     pub appends: bool,
     /// The value.
     pub value: Assigned,
@@ -137,7 +137,7 @@ pub enum Assigned {
 pub struct Redirection {
     /// The file descriptor; `None` for `&>`, which means 1 and 2.
     pub descriptor: Option<u32>,
-    /// What it is connected to.
+    /// What the descriptor is connected to.
     pub to: RedirectionTarget,
 }
 
@@ -163,7 +163,7 @@ pub enum RedirectionTarget {
 pub struct Word {
     /// The pieces, in order.
     pub pieces: Vec<Piece>,
-    /// Where it stands in the text.
+    /// Where the word stands in the text.
     pub at: Range<usize>,
 }
 

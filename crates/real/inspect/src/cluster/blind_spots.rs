@@ -42,7 +42,7 @@ pub(super) const WITHOUT_TABLE_QUERY: &[BlindSpot] = &[
 pub(super) const WITHOUT_LOG: &[BlindSpot] = &shown_by_log(OTHER_WORDING);
 pub(super) const WITH_QUIET_LOG: &[BlindSpot] = &shown_by_log(QUIET_LOG);
 
-/// Only the log shows these.
+/// The events and facts that only the log shows.
 const fn shown_by_log(cause: &'static str) -> [BlindSpot; 17] {
     [
         BlindSpot::fact(Fact::Candidacy, cause),
@@ -71,7 +71,7 @@ pub(super) const WITHOUT_LOGGED_STATE: &[BlindSpot] = &[
     BlindSpot::fact(Fact::WriteAcceptance, STATE_NOT_LOGGED),
 ];
 
-/// Only packets show these.
+/// The events and facts that only packets show.
 pub(super) const WITHOUT_PACKETS: &[BlindSpot] = &[
     BlindSpot::fact(Fact::Epochs, UNREADABLE_PACKETS),
     BlindSpot::fact(Fact::FailureReports, UNREADABLE_PACKETS),

@@ -66,7 +66,7 @@ impl Packet {
         entries.map(|entry| registry.card_of(entry.card))
     }
 
-    /// Whether it is a PONG on a connection that the server opened.
+    /// Whether the packet is a PONG on a connection that the server opened.
     pub(super) fn is_answer(&self) -> bool {
         matches!((&self.message.body, self.socket), (Body::Pong(_), SocketId::Opened(_)))
     }

@@ -11,7 +11,7 @@ use super::Progress;
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Connection {
-    /// Whether its writes appear in no client history.
+    /// Whether the connection's writes appear in no client history.
     pub(super) is_recorded: bool,
     commands: CommandDecoder,
     replies: ReplyDecoder,

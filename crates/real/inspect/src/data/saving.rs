@@ -32,7 +32,7 @@ pub(super) struct Saving {
     renamed_snapshot: Option<(u64, Task)>,
     /// When the server last forked, in Unix ms. It has one child at a time.
     forked_ms: i64,
-    /// When it took the data of the last snapshot that has got its name, in Unix ms.
+    /// When the server took the data of the last snapshot that has got its name, in Unix ms.
     pub(super) snapshot_began_ms: Option<i64>,
     /// The size of a new AOF base that the manifest does not list yet.
     new_base: Option<u64>,

@@ -3,7 +3,7 @@
 use super::linux::{self, system_call};
 use super::{Global, processor};
 
-/// In bytes: 4, 16 or 64 KiB.
+/// The size of a page, in bytes: 4, 16 or 64 KiB.
 static SIZE: Global<u64> = Global::new(0);
 
 pub(super) fn set_size(bytes: u64) {

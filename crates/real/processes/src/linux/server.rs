@@ -145,7 +145,7 @@ impl Server {
         })
     }
 
-    /// What its processes have used since their start or their fork, with its files.
+    /// What the server's processes have used since their start or their fork, with its files.
     pub(super) fn usage(&self) -> Usage {
         let mut state = self.lock();
         let usage = state.processes.usage();

@@ -76,7 +76,7 @@ impl Bug {
         }
     }
 
-    /// Whether they have the bug, or a part of it. Only then may it explain a finding.
+    /// Whether the servers of a release have the bug, or a part of it. Only then may it explain a finding.
     pub fn is_in(&self, release: impl Into<Series>) -> bool {
         matches!(self.presence_in(release), Presence::Yes | Presence::Partly)
     }
@@ -134,7 +134,7 @@ impl ReleaseRanges {
         })
     }
 
-    /// Whether it has no release.
+    /// Whether the ranges contain no release.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }

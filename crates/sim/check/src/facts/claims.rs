@@ -17,12 +17,12 @@ pub(crate) struct Claim {
     pub(crate) slots: SlotSet,
     /// The slots that it did not claim at this epoch when its claim was read before.
     pub(crate) added: SlotSet,
-    /// Since when it has claimed exactly these slots, in ns.
+    /// Since when the node has claimed exactly these slots, in ns.
     pub(crate) since_ns: u64,
 }
 
 impl Claim {
-    /// Whether it is a master with slots.
+    /// Whether the node is a master with slots.
     pub(crate) fn owns_slots(&self) -> bool {
         self.is_master && !self.slots.is_empty()
     }

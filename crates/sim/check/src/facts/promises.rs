@@ -33,7 +33,7 @@ pub(crate) struct Promise {
     /// The node's last vote and its config epoch up to the present event.
     pub(crate) last_vote: Epoch,
     last_config_epoch: Epoch,
-    /// How often its disk had been emptied.
+    /// How often the node's disk had been emptied.
     emptied: u32,
 }
 

@@ -32,7 +32,7 @@ pub(super) struct DataSet {
 struct FollowedKey {
     /// The last master that was seen with it.
     home: Place,
-    /// In Unix ms.
+    /// When the key expires, in Unix ms.
     expires_ms: i64,
     is_evicted: bool,
     /// When a serving master was first found without it, and that master.

@@ -28,7 +28,7 @@ pub(super) struct Missing<'a> {
     /// The copy that counts.
     pub(super) home: Place,
     pub(super) symptom: Symptom,
-    /// When its TTL ends, in ns.
+    /// When the key's TTL ends, in ns.
     pub(super) ends_ns: Option<u64>,
     /// Whether a copy has the write; `None` if it cannot be read.
     pub(super) is_at: &'a dyn Fn(Place) -> Option<bool>,
@@ -88,12 +88,12 @@ pub(super) fn fate(write: Missing<'_>, history: &History, world: &dyn WorldView)
 /// One copy of the data, as far as one write is concerned.
 #[derive(Clone)]
 struct DataCopy {
-    /// Why it may lack the write; or, while it must have it, the promise that a loss would break.
+    /// Why this copy may lack the write; or, while it must have it, the promise that a loss would break.
     fate: Fate,
     must_have: bool,
     /// A replica that has reached this position has received the write.
     position: Option<Position>,
-    /// Since when it has had the write, in ns.
+    /// Since when this copy has had the write, in ns.
     since_ns: u64,
     /// The node whose import of the slot has put the write here, while that import is unfinished.
     importer: Option<Place>,
@@ -152,7 +152,7 @@ impl<'a> Copies<'a> {
         let place = step.place;
         let event = &step.record;
         match step.kind {
-            // What it will load is not known yet, and has not decided what its successor has.
+            // What the node will load is not known yet, and has not decided what its successor has.
             StepKind::Restart { loaded: Load::Nothing, is_wiped: false, .. }
                 if self.is_replaced_in_load(number, place) => {}
             StepKind::Restart { remains, loaded, has_log, is_wiped } => {

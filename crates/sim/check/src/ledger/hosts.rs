@@ -25,13 +25,13 @@ pub(super) struct Position {
 pub(super) struct Link {
     /// The stream in which its offset counts, if that is certain.
     pub(super) stream: Option<u32>,
-    /// When it began that stream, or last connected to it.
+    /// When the node began that stream, or last connected to it.
     pub(super) up_ns: u64,
     /// When the link broke, if it has not come up since.
     pub(super) down_ns: Option<u64>,
-    /// When it first failed to parse the stream, if the link has not come up since.
+    /// When the node first failed to parse the stream, if the link has not come up since.
     pub(super) garbled_ns: Option<u64>,
-    /// When it got a master with which it has not synced yet, and whether that one may be of another shard.
+    /// When the node got a master with which it has not synced yet, and whether that one may be of another shard.
     pub(super) adopted: Option<(u64, bool)>,
     /// The node's last CLUSTER FAILOVER, with the time.
     pub(super) asked: Option<(ManualFailoverKind, u64)>,
@@ -45,14 +45,14 @@ pub(super) struct Host {
     /// The stream that it last offered to a replica.
     offered: Option<u32>,
     pub(super) paused_ns: u64,
-    /// When its last process ended.
+    /// When the node's last process ended.
     pub(super) ended_ns: u64,
     pub(super) promoted_ns: Option<u64>,
-    /// Whether it chose its last master by replica migration.
+    /// Whether the node chose its last master by replica migration.
     pub(super) has_migrated: bool,
     /// When a replica last took its place.
     pub(super) replaced_ns: Option<u64>,
-    /// When it dropped the pause of a manual failover, if it had one: at a timeout, a demotion or its end.
+    /// When the node dropped the pause of a manual failover, if it had one: at a timeout, a demotion or its end.
     pub(super) unpaused_ns: Vec<u64>,
     /// The event that gave it its config epoch, if that needed no vote (EP-3, EP-6).
     pub(super) unvoted_epoch: Option<Arc<Record>>,
@@ -193,12 +193,12 @@ impl Host {
         }
     }
 
-    /// Whether it had no contact to the majority of the masters at this time.
+    /// Whether the node had no contact to the majority of the masters at this time.
     pub(super) fn was_cut_off(&self, at_ns: u64) -> bool {
         self.cut_off.iter().any(|(from, until)| *from <= at_ns && until.is_none_or(|until| at_ns < until))
     }
 
-    /// Whether it could not receive from its master at this time. After an interruption TCP continues with the next
+    /// Whether the node could not receive from its master at this time. After an interruption TCP continues with the next
     /// retransmission. The retransmission intervals double, so this takes at most as long as the interruption.
     pub(super) fn was_out_of_touch(&self, at_ns: u64) -> bool {
         let lasts = |from: u64, until: u64| at_ns < until + (until - from);

@@ -105,7 +105,7 @@ pub(super) struct KeyWrites {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct MissedWrite {
     pub(super) symptom: Symptom,
-    /// When its time to live ends, in ns, if it has one.
+    /// When the key's time to live ends, in ns, if it has one.
     pub(super) ends_ns: Option<u64>,
 }
 
@@ -113,9 +113,9 @@ pub(super) struct MissedWrite {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Owner {
     pub(super) look: Sighting,
-    /// Since when it has served the slot without a break.
+    /// Since when the owner has served the slot without a break.
     pub(super) since_ns: u64,
-    /// Whether it got the slot by a promotion, and not by a migration.
+    /// Whether the owner got the slot by a promotion, and not by a migration.
     pub(super) is_by_promotion: bool,
 }
 
@@ -130,7 +130,7 @@ enum Origin {
 }
 
 impl Owner {
-    /// Whether it acknowledged a write since it has served the slot. It may have served it before, with other data.
+    /// Whether the owner acknowledged a write since it has served the slot. It may have served it before, with other data.
     fn acknowledged(self, ack: &AcknowledgedWrite) -> bool {
         ack.trail.by == Some(self.look.place) && ack.trail.told_ns >= self.since_ns
     }

@@ -66,7 +66,7 @@ struct KeyVersion {
     /// The last look that found it, which all writes share. If earlier looks matter too, it is the result of all.
     seen: Option<Arc<trail::Sighting>>,
     do_earlier_looks_matter: bool,
-    /// Whether it was missing at the last comparison. Only the write of a real client has a `loss` then.
+    /// Whether the write was missing at the last comparison. Only the write of a real client has a `loss` then.
     is_missing: bool,
     loss: Option<Box<MissingWrite>>,
 }

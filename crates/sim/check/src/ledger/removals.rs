@@ -15,11 +15,11 @@ use crate::change::{ChangeKind, ValueChange};
 /// The removals of one key.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Removals {
-    /// With a reply.
+    /// The removals that got a reply.
     acknowledged: BTreeSet<(ChangeKind, u64)>,
     /// The removals that were acknowledged twice. An element is added once, so one of the two removals is lost.
     twice: BTreeSet<(ChangeKind, u64)>,
-    /// Without a reply.
+    /// The removals that got no reply.
     unknown: UnansweredRemovals,
     /// Still in flight.
     in_flight: UnansweredRemovals,

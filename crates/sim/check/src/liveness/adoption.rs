@@ -193,7 +193,7 @@ struct MigrationView {
     target: Option<NodeIx>,
     /// All replicas of the masters with the most replicas, including dead ones and those of failed masters.
     candidates: Vec<NodeIx>,
-    /// Whether its own master is one of these, with at least two.
+    /// Whether the replica's own master is one of these, with at least two.
     has_most_replicas: bool,
     /// How many replicas of its master appear to be alive, including itself.
     working: i64,

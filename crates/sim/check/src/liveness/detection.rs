@@ -65,7 +65,7 @@ type Stage = (u64, Option<(ExpectedFlag, u64)>);
 
 #[derive(Clone, Default)]
 pub(crate) struct Detection {
-    /// By silent place.
+    /// How far the detection of each silent node has come, by its place.
     stages: LiteMap<Place, Stage>,
     /// For an observer and a dead node: the earliest start of its time, in ns.
     heard: BTreeMap<(Place, NodeIx), u64>,

@@ -97,7 +97,7 @@ pub(crate) struct Candidate {
     pub(crate) refusal: Option<Refusal>,
     /// How much younger than the limit its data was then, at least, in ns.
     pub(crate) premature_ns: u64,
-    /// Until when it certainly got the master's stream, in ns; `None` if its link was down when the master failed.
+    /// Until when the replica certainly got the master's stream, in ns; `None` if its link was down when the master failed.
     fed_ns: Option<u64>,
 }
 

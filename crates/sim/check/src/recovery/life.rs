@@ -19,7 +19,7 @@ const SHUTDOWN: Event = Event::Exited { why: ExitCause::Shutdown };
 #[derive(Clone, Copy)]
 pub(crate) struct Deadline {
     pub(crate) due_ns: u64,
-    /// For how long the process ran beyond it, in ns.
+    /// For how long the process ran beyond the deadline, in ns.
     pub(crate) by_ns: u64,
     /// Whether the node waits for the disk before it replies or reports the save.
     pub(crate) is_awaited: bool,
@@ -43,13 +43,13 @@ pub(super) struct Life {
     pub(super) place: Place,
     pub(super) node: NodeIx,
     pub(super) started_ns: u64,
-    /// Since when it is a master, in ns; `u64::MAX` for a replica.
+    /// Since when the node is a master, in ns; `u64::MAX` for a replica.
     pub(super) master_ns: u64,
     /// `u64::MAX` while it runs.
     pub(super) ended_ns: u64,
     is_shut_down: bool,
     has_lost_power: bool,
-    /// How often its disk had been emptied, and restored from a backup.
+    /// How often the node's disk had been emptied, and restored from a backup.
     disk: (u32, u32),
     /// The clock by which it judged TTLs at its start, in Unix ms.
     clock_ms: i64,

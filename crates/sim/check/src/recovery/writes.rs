@@ -65,7 +65,7 @@ impl fmt::Display for Write<'_> {
 
 #[derive(Default)]
 pub(super) struct Comparison<'a> {
-    /// Oldest first.
+    /// The writes that are missing, oldest first.
     pub(super) missing: Vec<Write<'a>>,
     /// Of the writes that are there, the one that was sent last.
     pub(super) newest: Option<Write<'a>>,

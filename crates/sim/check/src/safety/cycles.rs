@@ -40,14 +40,14 @@ pub(crate) struct Replica(pub(crate) NodeIx);
 struct Cycle {
     since_ns: u64,
     member: NodeIx,
-    /// Since when it cannot be judged because a member is unreachable, in ns. It waits for the next disturbance.
+    /// Since when the cycle cannot be judged because a member is unreachable, in ns. It waits for the next disturbance.
     parked_ns: Option<u64>,
 }
 
 /// Cycles that were seen and may still disappear.
 #[derive(Clone, Default)]
 pub(crate) struct Cycles {
-    /// By the place of the view.
+    /// The cycle that each node's view shows, by the place of that node.
     seen: LiteMap<Place, Cycle>,
 }
 

@@ -87,28 +87,28 @@ pub(crate) struct Standoff {
 /// Two nodes that would both accept a write.
 #[derive(Clone, Copy)]
 struct Conflict {
-    /// When it began, in ns.
+    /// When the conflict began, in ns.
     since_ns: u64,
     /// The later of that and the time at which the two got their contact back, in ns.
     met_ns: u64,
     is_apart: bool,
     /// The start and the end of the time limit, in ns.
     limit_ns: (u64, u64),
-    /// When it was last reported, in ns.
+    /// When the conflict was last reported, in ns.
     reported_ns: Option<u64>,
 }
 
 /// A master without contact, in both directions, to a majority of the true owners. All times are in ns.
 #[derive(Clone, Copy)]
 struct Isolation {
-    /// When it last heard one of the lost owners. If only its own packets are lost, it does until they close their links
-    /// (FD-2), or until a second fault blocks that direction too.
+    /// When the isolated master last heard one of the lost owners. If only its own packets are lost, it does until they
+    /// close their links (FD-2), or until a second fault blocks that direction too.
     heard_ns: u64,
     /// How many owners can still send to it.
     audible: usize,
-    /// Since when it has also lacked a majority of the masters in its own table, which may be outdated.
+    /// Since when the isolated master has also lacked a majority of the masters in its own table, which may be outdated.
     outnumbered_ns: Option<u64>,
-    /// When it last got such a majority back.
+    /// When the isolated master last got such a majority back.
     reinforced_ns: Option<u64>,
 }
 

@@ -104,7 +104,7 @@ impl FoundedDenial {
         !self.has_voted_recently(place, voter, master, scene) && !knows_newer_owner(voter, claim)
     }
 
-    /// Whether its last vote for this shard may be less than two node timeouts old (EL-14.5).
+    /// Whether the voter's last vote for this shard may be less than two node timeouts old (EL-14.5).
     fn has_voted_recently(
         &self,
         place: Place,

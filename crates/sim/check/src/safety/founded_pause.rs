@@ -51,9 +51,9 @@ const CRON_PERIODS: u64 = 5;
 struct Pauses {
     /// Whether the process has had another reason to pause its clients.
     has_other_reason: bool,
-    /// Whether it has ever waited to shut down.
+    /// Whether the node has ever waited to shut down.
     has_had_shutdown: bool,
-    /// When its last shutdown was cancelled, in ns; `None` once that has been judged.
+    /// When the node's last shutdown was cancelled, in ns; `None` once that has been judged.
     cancelled_ns: Option<u64>,
 }
 

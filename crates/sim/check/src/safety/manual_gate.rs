@@ -83,7 +83,7 @@ struct Handover {
 
 #[derive(Clone, Default)]
 pub(crate) struct ManualGate {
-    /// By the replica that got the command.
+    /// The manual failovers in progress, by the replica that got the command.
     handovers: LiteMap<Place, Handover>,
     landmarks: LiteMap<Place, VecDeque<(Record, Offset)>>,
 }

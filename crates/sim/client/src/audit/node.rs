@@ -28,7 +28,7 @@ pub struct AuditedNode {
     pub name: String,
     /// The node's client address when the audit begins.
     pub address: SocketAddr,
-    /// Empty if it needs none.
+    /// The node's password; empty if it needs none.
     pub password: String,
 }
 

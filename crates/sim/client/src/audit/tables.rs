@@ -15,7 +15,7 @@ pub(super) struct Tables<'a> {
 /// One line, and the node that has returned it.
 pub(super) struct Row<'a> {
     pub(super) viewer: &'a AuditedNode,
-    /// Without the flag `myself`.
+    /// The listed node, without the flag `myself`.
     pub(super) listed: SavedNode,
     is_own: bool,
     is_connected: bool,

@@ -19,7 +19,7 @@ const NO_REPLY: &str = "no answer";
 pub(super) struct Attempt {
     /// The operation and its commands.
     pub(super) plan: PlannedOperation,
-    /// When it was first sent, in ns.
+    /// When the operation was first sent, in ns.
     pub(super) invoked_ns: Option<u64>,
     /// During a pause: when it is to be sent (again), in ns.
     resume_ns: Option<u64>,
@@ -37,7 +37,7 @@ pub(super) struct Attempt {
     pub(super) answered_by: Option<SocketAddr>,
     /// The connection to which it was sent last.
     pub(super) target: Option<ConnectionTarget>,
-    /// Why it was last retried.
+    /// Why the operation was last retried.
     pub(super) failure: Option<FailureReason>,
     /// The number of retries.
     pub(super) retries: u32,
@@ -74,7 +74,7 @@ impl Attempt {
         self.target.map(|target| target.address)
     }
 
-    /// When it has waited too long in the queue of its node, in ns; `None` if the policy has no such limit.
+    /// When the operation has waited too long in the queue of its node, in ns; `None` if the policy has no such limit.
     pub(super) fn queue_deadline_ns(&self, policy: &Policy) -> Option<u64> {
         if !policy.queues_per_node {
             return None;
@@ -82,7 +82,7 @@ impl Attempt {
         self.invoked_ns.map(|at_ns| at_ns + policy.connect_timeout_ns)
     }
 
-    /// What it is waiting for, or was waiting for until now.
+    /// What the operation is waiting for, or was waiting for until now.
     pub(super) fn waits_for(&self) -> FailureReason {
         let silence = || FailureReason { why: NO_REPLY.into(), asked: self.asked(), since_ns: 0 };
         self.failure.clone().unwrap_or_else(silence)

@@ -5,7 +5,7 @@
 use rcsim_protocol::words::leading_integer;
 use rcsim_protocol::{SLOT_COUNT, Slot, SlotSet};
 
-/// One line.
+/// One line of CLUSTER NODES.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct NodesLine<'a> {
     pub(crate) id: &'a str,

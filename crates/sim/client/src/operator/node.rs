@@ -29,7 +29,7 @@ pub(crate) struct ClusterNode {
     pub(crate) replicas: usize,
     /// The slots that it reports.
     pub(crate) holdings: Holdings,
-    /// Whether its new configuration has not been sent yet.
+    /// Whether the node's new configuration has not been sent yet.
     pub(crate) is_dirty: bool,
     /// The node's weight for `rebalance` (CL-34).
     pub(crate) weight: Single,
@@ -73,7 +73,7 @@ impl ClusterNode {
         format!("{}:{}", self.host, self.port)
     }
 
-    /// Whether it is a master and will stay one.
+    /// Whether the node is a master and will stay one.
     pub(crate) fn is_master(&self) -> bool {
         !self.is_replica && self.replicates.is_none()
     }

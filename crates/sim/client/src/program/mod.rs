@@ -179,7 +179,7 @@ pub struct Program {
     is_over: bool,
     captures_variables: bool,
     closes_unwanted_connections: bool,
-    /// When it next looks for a wake-up from outside.
+    /// When the program next looks for a wake-up from outside.
     recheck_ns: Option<u64>,
     /// What each of its requests waits for.
     waiting: LiteMap<RequestId, PendingAnswer>,
@@ -228,7 +228,7 @@ impl PendingAnswer {
         }
     }
 
-    /// When it is over without an answer.
+    /// When the wait ends without an answer.
     fn until_ns(&self) -> Option<u64> {
         match *self {
             PendingAnswer::Sleep { until_ns } | PendingAnswer::Connect { until_ns, .. } => Some(until_ns),
@@ -278,7 +278,7 @@ impl Program {
         Program { closes_unwanted_connections: false, ..self }
     }
 
-    /// Whether its function has captured variables, which the replay in a clone might change again.
+    /// Whether the program's function has captured variables, which the replay in a clone might change again.
     #[doc(hidden)]
     pub fn captures_variables(&self) -> bool {
         self.captures_variables
@@ -295,7 +295,7 @@ impl Program {
         std::mem::take(&mut self.audit_reports)
     }
 
-    /// Whether it has ended.
+    /// Whether the program has ended.
     pub fn is_over(&self) -> bool {
         self.is_over
     }

@@ -11,7 +11,7 @@ use crate::hosts::HostIx;
 /// An action of one end of a TCP connection.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TcpEvent<P> {
-    /// When it happened.
+    /// When the event happened.
     pub at: Nanos,
     /// The connection.
     pub conn: ConnId,
@@ -21,7 +21,7 @@ pub struct TcpEvent<P> {
     pub port: u16,
     /// The end that acts.
     pub end: End,
-    /// What it does.
+    /// What the sender does.
     pub action: TcpAction<P>,
 }
 
@@ -42,7 +42,7 @@ pub enum TcpAction<P> {
     Reset,
     /// The sender repeats what was not acknowledged: the first packet, or all of it.
     Retransmit {
-        /// Whether it repeats everything.
+        /// Whether the sender repeats everything.
         all: bool,
     },
     /// The next message, or the end of the stream, has arrived at it.

@@ -195,7 +195,7 @@ pub(super) struct PathProperties<'a> {
 pub(super) struct Rules {
     base: Path,
     all: Vec<NetworkRule>,
-    /// In ascending order.
+    /// The indexes of the rules that are in force, in ascending order.
     in_force: VecDeque<u32>,
     /// The rules in force that have an aim, and have not been reported as spent.
     aimed: Vec<u32>,

@@ -15,7 +15,7 @@ pub struct Aux {
     pub used_memory: u64,
     /// The replication ID and offset of the snapshot, if the server had them (RB-4).
     pub stream: Option<StreamPosition>,
-    /// Whether it is the base of an append-only file (AO-1).
+    /// Whether the file is the base of an append-only file (AO-1).
     pub aof_base: bool,
     /// The master's migrating and importing slots (`cluster-slot-states`); empty except in a full sync (DV-104).
     pub open_slots: String,

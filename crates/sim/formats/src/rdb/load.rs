@@ -49,7 +49,7 @@ pub struct LoadedKey {
     pub key: Bytes,
     /// The key's value.
     pub value: Value,
-    /// When it expires, in Unix milliseconds, if ever.
+    /// When the key expires, in Unix milliseconds, if ever.
     pub expires_at_ms: Option<i64>,
 }
 

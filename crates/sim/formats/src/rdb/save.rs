@@ -17,7 +17,7 @@ pub struct RecordRef<'a> {
     pub key: &'a [u8],
     /// The key's value.
     pub value: &'a Value,
-    /// When it expires, in Unix milliseconds, if ever.
+    /// When the key expires, in Unix milliseconds, if ever.
     pub expires_at_ms: Option<i64>,
 }
 

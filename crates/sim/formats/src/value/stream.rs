@@ -58,7 +58,7 @@ impl StreamValue {
         self.len
     }
 
-    /// Whether it has no entry. Such a stream still has its last id and its groups.
+    /// Whether the stream has no entry. Such a stream still has its last id and its groups.
     pub fn is_empty(&self) -> bool {
         self.len == 0
     }

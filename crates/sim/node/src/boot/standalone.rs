@@ -15,7 +15,7 @@ use crate::node::Node;
 pub struct Standalone {
     /// The ID in its events, which should be the same after each restart.
     pub id: NodeId,
-    /// Whether it appears as the owner of all slots, so that lost writes and the time down are measured on it.
+    /// Whether the server appears as the owner of all slots, so that lost writes and the time down are measured on it.
     pub has_all_slots: bool,
 }
 

@@ -14,7 +14,7 @@ use crate::context::{Context, IdPurpose};
 /// The shard ids of the nodes in the table.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Shards {
-    /// By node index.
+    /// The shard ID of each node, by node index.
     ids: Arc<Vec<Option<NodeId>>>,
     /// The nodes of each shard, in the order in which I learned of them.
     members: Arc<LiteMap<NodeId, Vec<NodeIx>>>,

@@ -16,7 +16,7 @@ use crate::data::commands::{
 const READ: KeyPlaces = one("RO access");
 const UPDATE: KeyPlaces = one("RW update");
 
-/// In the order of their names.
+/// The commands that later versions add, in the order of their names.
 #[rustfmt::skip]
 pub(super) const LATER_COMMANDS: &[(Change, Declaration)] = &[
     (

@@ -172,7 +172,7 @@ impl Declaration {
         self.flags
     }
 
-    /// Whether it changes data, and not only by sending them elsewhere.
+    /// Whether the command changes data, and not only by sending them elsewhere.
     pub(crate) fn is_data_write(&self) -> bool {
         self.flags.any(Flags::WRITE)
             && matches!(self.run, CommandHandler::Data(_) | CommandHandler::Waiting(..))

@@ -58,7 +58,7 @@ pub(crate) struct LineText {
     /// The text before the times, and that after the link state.
     pub(crate) head: String,
     pub(crate) tail: String,
-    /// Whether it parses as one line about another node. An announced name can break it.
+    /// Whether the text parses as one line about another node. An announced name can break it.
     pub(crate) is_readable: bool,
 }
 

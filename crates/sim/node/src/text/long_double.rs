@@ -38,7 +38,7 @@ impl LongDouble {
         (!is_lost).then_some(LongDouble(read.value))
     }
 
-    /// Whether it is not infinite.
+    /// Whether the number is not infinite.
     pub(crate) fn is_finite(self) -> bool {
         self.0.is_finite()
     }

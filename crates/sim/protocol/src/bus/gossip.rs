@@ -17,7 +17,7 @@ pub struct GossipEntry {
     pub card: CardIx,
     /// When the sender pinged it, in Unix seconds; 0 = no ping pending. Never read by receivers.
     pub ping_sent: u32,
-    /// When it last answered the sender, in Unix seconds.
+    /// When the node last answered the sender, in Unix seconds.
     pub pong_received: u32,
 }
 
@@ -85,7 +85,7 @@ impl Gossip {
         self.len as usize
     }
 
-    /// Whether it has no entry.
+    /// Whether the section has no entry.
     pub const fn is_empty(&self) -> bool {
         self.len == 0
     }

@@ -135,13 +135,13 @@ pub struct Header {
     pub master: Option<NodeIx>,
     /// The sender's complete flag word, MYSELF included (rule FL-12).
     pub flags: NodeFlags,
-    /// Whether it considers the cluster failed (informational: receivers ignore it, rule ST-10).
+    /// Whether the sender considers the cluster failed (informational: receivers ignore it, rule ST-10).
     pub cluster_failed: bool,
-    /// Whether it is a master that paused its clients for a manual failover.
+    /// Whether the sender is a master that paused its clients for a manual failover.
     pub paused: bool,
     /// Whether voters must grant this vote request although the master has not failed (manual failover).
     pub force_ack: bool,
-    /// Whether it says that it understands extensions of heartbeats; with extensions it has to (WR-7, DV-2).
+    /// Whether the sender says that it understands extensions of heartbeats; with extensions it has to (WR-7, DV-2).
     pub extensions: bool,
     /// Whether the message has only a short header, which says nothing of its sender: all other fields are blank then
     /// (DV-25).

@@ -20,7 +20,7 @@ pub struct RuleInfo {
     pub name: &'static str,
     /// The rule's topic, such as `vote`: the part of the node that enforces it.
     pub room: &'static str,
-    /// What it ensures.
+    /// What the rule ensures.
     pub keeps: &'static str,
     /// The behaviour of a node without it.
     pub without: &'static str,
@@ -75,7 +75,7 @@ impl RuleSet {
         self.0 |= 1 << rule as u32;
     }
 
-    /// Whether it is empty.
+    /// Whether the set is empty.
     pub const fn is_empty(self) -> bool {
         self.0 == 0
     }

@@ -35,9 +35,9 @@ macro_rules! choice {
 choice! {
     /// How redirections and slot maps name a node (rules CF-15, RD-16).
     EndpointType {
-        /// By its IP address.
+        /// Nodes are named by their IP address.
         Ip = "ip",
-        /// By its announced hostname, `?` where it has none.
+        /// Nodes are named by their announced hostname, or `?` if they have none.
         Hostname = "hostname",
         /// Nothing: the client keeps the host it asked.
         UnknownEndpoint = "unknown-endpoint",

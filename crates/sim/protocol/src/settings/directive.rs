@@ -13,7 +13,7 @@ pub struct Directive {
     pub name: &'static str,
     /// Another name that means the same (`slave` for `replica`).
     pub alias: Option<&'static str>,
-    /// What its value counts.
+    /// What the directive's value counts.
     pub unit: Unit,
     /// The allowed range, both ends included; `None` if the value is not a number.
     pub range: Option<(i128, i128)>,
@@ -21,7 +21,7 @@ pub struct Directive {
     pub choices: &'static [&'static str],
     /// The directive's default, as redis.conf would write it.
     pub default: &'static str,
-    /// When it can be changed.
+    /// When the directive can be changed.
     pub change: Changeable,
     /// Whether this simulator gives it effect.
     pub effect: DirectiveEffect,
@@ -42,7 +42,7 @@ impl Directive {
         self.in_release(Release::of_model(version.into())).is_some()
     }
 
-    /// Whether it is a line of redis.conf that CONFIG GET and CONFIG SET do not know.
+    /// Whether the directive is a line of redis.conf that CONFIG GET and CONFIG SET do not know.
     pub fn is_only_in_files(&self) -> bool {
         matches!(self.name, "user" | "rename-command")
     }
@@ -82,9 +82,9 @@ pub enum Unit {
 /// When a directive can be changed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Changeable {
-    /// By CONFIG SET at any time.
+    /// CONFIG SET can change the directive at any time.
     AtRunTime,
-    /// Only before the start.
+    /// The directive can be set only before the start.
     AtStart,
     /// Only before the start, unless protected directives were allowed there.
     Protected,

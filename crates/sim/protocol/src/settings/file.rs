@@ -63,7 +63,7 @@ pub enum LineError {
 pub struct ConfigLine<'t> {
     /// Counted from 1.
     pub number: u32,
-    /// Where it begins in the text, in bytes, without blanks before it.
+    /// Where the line begins in the text, in bytes, without blanks before it.
     pub start: usize,
     /// The line, without blanks around it.
     pub text: &'t str,

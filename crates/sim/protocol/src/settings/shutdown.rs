@@ -37,7 +37,7 @@ impl ShutdownOptions {
         options.into_iter().find(|(known, _)| known.eq_ignore_ascii_case(name)).map(|(_, option)| option)
     }
 
-    /// Whether they contradict each other.
+    /// Whether the options contradict each other.
     pub const fn are_contrary(self) -> bool {
         self.save && self.no_save
     }

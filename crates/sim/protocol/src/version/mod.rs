@@ -111,7 +111,7 @@ impl Version {
         Version::of_release(family, (u32::MAX, u32::MAX))
     }
 
-    /// Whether its family has no newer version.
+    /// Whether this version's family has no newer version.
     pub fn is_newest(self) -> bool {
         self == Version::newest(self.family())
     }
@@ -201,7 +201,8 @@ impl Version {
         self.model().snapshots()
     }
 
-    /// Whether it reads snapshots of this version: older ones, but Valkey none of those that only Redis writes (DV-68).
+    /// Whether this version reads snapshots of this version: older ones, but Valkey none of those that only Redis writes
+    /// (DV-68).
     pub const fn reads_snapshots(self, version: u16) -> bool {
         self.model().reads_snapshots(version)
     }
@@ -222,7 +223,7 @@ impl Version {
         self.model().family()
     }
 
-    /// Whether it differs from Redis 7.0.15 in this.
+    /// Whether this version has a change, and so differs from Redis 7.0.15 in that point.
     #[inline]
     pub const fn has(self, change: Change) -> bool {
         self.model().has(change)

@@ -61,7 +61,7 @@ impl Model {
         nearest.or(versions().next()).expect("each family has a version")
     }
 
-    /// Whether its family has no newer model.
+    /// Whether this model's family has no newer model.
     pub fn is_newest(self) -> bool {
         self == Model::of_release(self.family(), (u32::MAX, u32::MAX))
     }
@@ -117,7 +117,8 @@ impl Model {
         }
     }
 
-    /// Whether it reads snapshots of this version: older ones, but Valkey none of those that only Redis writes (DV-68).
+    /// Whether this model reads snapshots of this version: older ones, but Valkey none of those that only Redis writes
+    /// (DV-68).
     pub const fn reads_snapshots(self, version: u16) -> bool {
         let newest = match self {
             // No simulated node writes this one. It is accepted so that rcsim can read the data of a real Redis 8.8.
@@ -150,7 +151,7 @@ impl Model {
         }
     }
 
-    /// Whether it differs from Redis 7.0.15 in this.
+    /// Whether this model has a change, and so differs from Redis 7.0.15 in that point.
     #[inline]
     pub const fn has(self, change: Change) -> bool {
         Change::ALL[change as usize].versions.has_model(self)

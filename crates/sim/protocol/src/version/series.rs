@@ -78,7 +78,8 @@ impl Series {
         }
     }
 
-    /// Whether it differs from Redis 7.0.15 in this. Outside the cluster protocol, the answer is that of its version.
+    /// Whether this series has a change, and so differs from Redis 7.0.15 in that point. Outside the cluster protocol, the
+    /// answer is that of its version.
     pub fn has(self, change: Change) -> bool {
         let differs = DIFFERENCES.iter().any(|(version, first, changes)| {
             version.model() == self.model && self.numbers < *first && changes.contains(&change)

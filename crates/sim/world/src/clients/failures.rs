@@ -23,11 +23,11 @@ pub struct OverdueRequests {
     pub client: u32,
     /// How many.
     pub count: u64,
-    /// Whether they were sent.
+    /// Whether the requests were sent.
     pub is_sent: bool,
     /// When the first was due, in ns.
     pub since_ns: u64,
-    /// When they were counted, in ns.
+    /// When the requests were counted, in ns.
     pub until_ns: u64,
 }
 

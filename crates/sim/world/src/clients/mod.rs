@@ -24,7 +24,7 @@ pub(crate) use setup::client_policy;
 pub(crate) struct Clients {
     hosts: Vec<ClientHost>,
     failures: ClientFailures,
-    /// Whether they have stopped for good. Their connections stay open.
+    /// Whether the clients have stopped for good. Their connections stay open.
     is_stopped: bool,
 }
 

@@ -7,7 +7,7 @@ use rcsim_observe::impact::Refusals;
 #[derive(Clone, Debug, Default)]
 pub(super) struct RefusalLog {
     present: Refusals,
-    /// Each with its time in ns.
+    /// The changes of what the node refuses, each with its time in ns.
     changes: Vec<(u64, Refusals)>,
 }
 

@@ -57,7 +57,7 @@ struct Connection {
     number: u32,
     node: Option<Place>,
     is_established: bool,
-    /// When it was opened, or last had input, in ns.
+    /// When the connection was opened, or last had input, in ns.
     active_ns: u64,
     /// The commands that are held back.
     unsent: VecDeque<(Command, Sent)>,
@@ -91,7 +91,7 @@ struct Connection {
 pub(crate) struct NewTtl {
     pub(crate) key: Arc<[u8]>,
     pub(crate) ms: u64,
-    /// Whether it belongs to the first field of a hash that expires.
+    /// Whether the TTL belongs to the first field of a hash that expires.
     pub(crate) is_of_field: bool,
 }
 
@@ -106,7 +106,7 @@ impl NewTtl {
 /// A command's note in its conversation.
 #[derive(Clone, Copy, Debug)]
 struct Sent {
-    /// As in the record.
+    /// The request's number in the record of requests.
     number: u64,
     at_ns: u64,
 }

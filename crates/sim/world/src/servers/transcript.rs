@@ -26,7 +26,7 @@ pub struct ServerOutput {
     pub at_ns: i64,
     /// The node.
     pub place: Place,
-    /// What it did.
+    /// What the server did.
     pub act: Act,
 }
 

@@ -40,11 +40,11 @@ pub struct ProgramFacts {
     pub awaited_nodes: Vec<Place>,
     /// Whether a thread sleeps, or waits with a timeout.
     pub has_timer: bool,
-    /// Whether its main thread waits for a lock or for another thread.
+    /// Whether the program's main thread waits for a lock or for another thread.
     pub has_lock: bool,
     /// The hosts of the other programs on whose connections its threads read or poll.
     pub awaited_programs: Vec<String>,
-    /// Whether it has a port that other programs can reach.
+    /// Whether the program has a port that other programs can reach.
     pub is_listening: bool,
     /// The host at the other end of a closed connection that it reads or writes in a loop.
     pub spins_on: Option<String>,

@@ -11,7 +11,7 @@ const MOST_BYTES: u64 = 1 << 30;
 /// The number of a trunk, and that of its steps before the snapshot.
 type Position = (usize, usize);
 
-/// Each with its bytes.
+/// The snapshots by position, each with its size in bytes.
 pub(super) struct Snapshots<T = Arc<Server>>(BTreeMap<Position, (T, u64)>);
 
 impl<T> Default for Snapshots<T> {

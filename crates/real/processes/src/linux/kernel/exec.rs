@@ -22,7 +22,7 @@ const SHELLS: [&str; 7] = ["ash", "bash", "busybox", "dash", "ksh", "sh", "zsh"]
 /// The program that a process runs.
 #[derive(Clone, Default)]
 pub(super) struct Image {
-    /// Without links.
+    /// The path of the file, with all links resolved.
     pub(super) path: String,
     pub(super) arguments: Arc<Vec<Vec<u8>>>,
     /// An address near the top of the main stack.
@@ -35,7 +35,7 @@ pub(super) struct Image {
 pub(in crate::linux) struct Command {
     path: Vec<u8>,
     pub(in crate::linux) arguments: Vec<Vec<u8>>,
-    /// Each as `NAME=value`.
+    /// The environment variables, each as `NAME=value`.
     pub(in crate::linux) variables: Vec<Vec<u8>>,
 }
 
@@ -100,7 +100,7 @@ impl Kernel {
     }
 
     pub(super) fn execve(&mut self, mut command: Command) -> CallResult {
-        /// With its zero byte.
+        /// The length of a string includes its zero byte.
         const LONGEST_STRING: usize = 128 << 10;
         self.process_mut().is_worker = false;
         let name = String::from_utf8_lossy(&command.path).into_owned();

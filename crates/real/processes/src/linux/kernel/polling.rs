@@ -43,7 +43,7 @@ impl Poller {
         self.watches.wake(handle);
     }
 
-    /// In the order of their descriptors.
+    /// The watched files, in the order of their descriptors.
     pub(super) fn watched(&self) -> impl Iterator<Item = (i32, Handle)> {
         self.watches.iter().map(|watch| (watch.descriptor, watch.handle))
     }

@@ -30,9 +30,9 @@ pub(super) struct Process {
     pub(super) image: Image,
     /// Set from `execve` until the next turn.
     pub(super) load: Option<Box<Load>>,
-    /// Whether it is a child of `vfork` that has not called `execve`.
+    /// Whether the process is a child of `vfork` that has not called `execve`.
     pub(super) suspends_parent: bool,
-    /// Whether it is a further process of its parent's program, and that is no shell.
+    /// Whether the process is a further process of its parent's program, and that is no shell.
     pub(super) is_worker: bool,
     pub(super) has_used_network: bool,
     /// The soft and the hard limit of each resource. Only that on descriptors has an effect.
@@ -57,7 +57,7 @@ impl Process {
 #[derive(Clone)]
 pub(super) struct ProcessTable {
     server_id: i32,
-    /// By slot.
+    /// The live processes, by slot.
     live: Vec<Option<Process>>,
     pub(super) children: Children,
     /// Slots whose real process must be killed.

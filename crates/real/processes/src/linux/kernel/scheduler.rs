@@ -85,7 +85,7 @@ impl Turn {
 
 #[derive(Clone)]
 pub(super) struct Threads {
-    /// In the order of their creation.
+    /// All threads, in the order of their creation.
     all: Vec<Thread>,
     /// The position of the thread whose call is being executed, or [`NO_THREAD`].
     current: usize,
@@ -127,7 +127,7 @@ impl Thread {
         self.name == ALLOCATOR_THREAD
     }
 
-    /// What it is blocked on, and until when.
+    /// What the thread is blocked on, and until when.
     pub(super) fn blocker(&self) -> Option<(Blocker, Option<u64>)> {
         match self.state {
             State::Blocked(blocker, until) => Some((blocker, until)),

@@ -32,7 +32,7 @@ struct Alarm {
 
 #[derive(Clone)]
 pub(super) struct ProcessSignals {
-    /// By signal number.
+    /// The action for each signal, by signal number.
     actions: [Action; SIGNALS + 1],
     alarm: Option<Alarm>,
     has_crashed: bool,

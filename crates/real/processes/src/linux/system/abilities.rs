@@ -4,7 +4,7 @@ use std::io::Write;
 
 use crate::linux::processor::REAL_COUNTER;
 
-/// In bytes: 4, 16 or 64 KiB.
+/// The size of a page, in bytes: 4, 16 or 64 KiB.
 pub(in crate::linux) fn page_size() -> u64 {
     // SAFETY: the call takes no pointer, and changes nothing.
     unsafe { libc::sysconf(libc::_SC_PAGESIZE) as u64 }

@@ -36,9 +36,9 @@ struct OpenSlot {
 /// The masters with slots. Each save updates them in place, because copying a set of slots takes an atomic operation.
 #[derive(Clone, Default)]
 struct Owners {
-    /// In the order in which they were read.
+    /// The owners with their config epochs, in the order in which they were read.
     nodes: Vec<(NodeIx, Epoch)>,
-    /// By node index, also for former owners.
+    /// The slots of each owner by node index, also for former owners.
     slots: Vec<SlotSet>,
 }
 

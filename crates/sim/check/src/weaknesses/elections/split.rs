@@ -149,7 +149,7 @@ impl<'a> Split<'a> {
         Some(Split { lower, higher, slot: violation.slot?, has_same_epoch, is_isolated, scene })
     }
 
-    /// Whether they are cut off from each other, or one has read no packet of the other for a heartbeat round.
+    /// Whether the two masters are cut off from each other, or one has read no packet of the other for a heartbeat round.
     fn is_apart(self) -> bool {
         let Split { lower, higher, scene, .. } = self;
         let since_ns = scene.now_ns.cast_signed()

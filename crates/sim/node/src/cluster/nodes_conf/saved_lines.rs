@@ -26,7 +26,7 @@ pub(crate) struct LineTexts(Vec<Vec<Arc<LineText>>>);
 #[derive(Clone, Debug, Default)]
 pub(crate) struct SavedLines {
     order: Arc<[NodeIx]>,
-    /// By node index.
+    /// The saved line of each node, by node index.
     lines: Vec<Option<Line>>,
     changes: Option<Arc<Changes>>,
     /// The number of saves, and of their changed lines, since the last one that has kept all lines.

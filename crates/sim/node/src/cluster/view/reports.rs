@@ -23,7 +23,7 @@ pub(crate) struct Reports {
     rows: Vec<Vec<i32>>,
     origin_ms: i64,
     distant_ms: BTreeMap<(NodeIx, usize), i64>,
-    /// By the subject's index.
+    /// The failure reports about each node, by that node's index.
     subjects: Vec<Subject>,
     /// For each column its reporters at the last sorting, the oldest last.
     by_age: Vec<Vec<NodeIx>>,

@@ -71,7 +71,7 @@ impl Selector {
         CommandTable::of(self.version).rows()
     }
 
-    /// Whether it allows everything.
+    /// Whether the selector allows everything.
     pub(super) fn allows_all(&self) -> bool {
         self.has_all_commands
             && self.has_all_keys
@@ -79,7 +79,7 @@ impl Selector {
             && matches!(self.databases, Databases::All)
     }
 
-    /// Whether it allows reading every key.
+    /// Whether the selector allows reading every key.
     pub(super) fn reads_all_keys(&self) -> bool {
         self.has_all_keys || self.keys.iter().any(|(pattern, access)| access.reads && **pattern == *b"*")
     }

@@ -53,12 +53,12 @@ impl User {
         self.needs_no_password = password.is_empty();
     }
 
-    /// Whether it can log in with this password.
+    /// Whether the user can log in with this password.
     pub(super) fn accepts_password(&self, password: &[u8]) -> bool {
         self.is_on && (self.needs_no_password || self.passwords.contains(&sha256(password)))
     }
 
-    /// Whether it may do everything.
+    /// Whether the user may do everything.
     pub(super) fn may_do_all(&self) -> bool {
         self.selectors[0].allows_all()
     }

@@ -11,7 +11,7 @@ const LEAST: usize = 8 << 20;
 pub(super) struct ScriptMemory(usize);
 
 impl ScriptMemory {
-    /// For Lua's values.
+    /// The memory that Lua's values may use.
     #[cfg_attr(target_family = "wasm", expect(dead_code, reason = "a web page runs no scripts"))]
     pub(super) fn values(self) -> usize {
         self.0

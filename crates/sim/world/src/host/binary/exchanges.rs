@@ -64,7 +64,7 @@ impl OpenExchanges {
     }
 }
 
-/// Whether it is a published message in RESP2.
+/// Whether a reply is a published message in RESP2.
 fn is_message(reply: &Reply) -> bool {
     matches!(reply, Reply::Array(items) if matches!(items.first(), Some(Reply::Bulk(kind)) if kind.ends_with(b"message")))
 }

@@ -70,7 +70,7 @@ impl Quirk {
 /// The quirks of a run, as one process meets them.
 #[derive(Clone, Debug)]
 pub(super) struct Quirks {
-    /// By [`Quirk`].
+    /// Whether the seed has chosen each [`Quirk`].
     chosen: [bool; Quirk::ALL.len()],
     noted: [bool; Quirk::ALL.len()],
     tuning: Tuning,

@@ -59,7 +59,7 @@ struct Setter {
     shown: Vec<NewTtl>,
     /// The keys of its commands with hidden TTLs.
     keys: Vec<Arc<[u8]>>,
-    /// Whether it may also use the other keys of their slots.
+    /// Whether the request may also use the other keys of their slots.
     is_script: bool,
 }
 

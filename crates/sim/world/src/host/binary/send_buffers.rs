@@ -23,7 +23,7 @@ pub(super) type Route = Option<(ConnId, End)>;
 
 #[derive(Clone, Debug)]
 pub(super) struct SendBuffers {
-    /// In bytes.
+    /// The size of a send buffer, in bytes.
     size: u64,
     /// The sockets with a small buffer that lack some of their room, each with the time of its last write.
     in_use: LiteMap<SocketId, (Route, Nanos)>,

@@ -31,7 +31,7 @@ pub(super) struct Sender {
     first_recent: u64,
     late_ns: u64,
     troubled_ns: Option<u64>,
-    /// When it last abandoned a request, unless a process has ended since.
+    /// When the sender last abandoned a request, unless a process has ended since.
     abandoned_ns: Option<u64>,
     notices: Vec<RequestNotice>,
 }

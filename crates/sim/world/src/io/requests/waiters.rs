@@ -20,7 +20,7 @@ pub(crate) struct Hit {
     pub(crate) moment: RequestMoment,
     /// The request's first key.
     pub(crate) key: Option<Vec<u8>>,
-    /// As in the record.
+    /// The request's number in the record of requests.
     pub(super) number: u64,
 }
 
@@ -39,7 +39,7 @@ pub(super) struct Passing<'a> {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Waiters {
     waiting: Vec<Waiter>,
-    /// By timeline index.
+    /// The hit of each entry, by timeline index.
     hits: BTreeMap<usize, Hit>,
     /// The entries whose fault is not in place yet.
     holding: Vec<usize>,

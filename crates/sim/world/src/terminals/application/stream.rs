@@ -34,7 +34,7 @@ pub(super) struct Stream {
     pub(super) error: Option<ProtocolError>,
     pub(super) is_established: bool,
     pub(super) opened_ns: u64,
-    /// When it was opened, or last had input, in ns.
+    /// When the stream was opened, or last had input, in ns.
     pub(super) active_ns: u64,
     output: Output,
     /// `None` if its buffers have no limit.

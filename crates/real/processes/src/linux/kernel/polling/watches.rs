@@ -10,7 +10,7 @@ type Key = (i32, Handle);
 
 #[derive(Clone, Default)]
 pub(super) struct Watches {
-    /// Each after its number in the order of addition.
+    /// All watches, each with a number that gives the order in which they were added.
     all: BTreeMap<Key, (u64, Watch)>,
     by_file: BTreeSet<(Handle, i32)>,
     /// The watches that may have events, by their number.
@@ -19,7 +19,7 @@ pub(super) struct Watches {
 }
 
 impl Watches {
-    /// In the order of their descriptors.
+    /// The watches, in the order of their descriptors.
     pub(super) fn iter(&self) -> impl Iterator<Item = &Watch> {
         self.all.values().map(|(_, watch)| watch)
     }
