@@ -127,7 +127,7 @@ impl DataSet {
     fn note_eviction(&mut self, name: &[u8], place: Place, world: &dyn WorldView) {
         if world.node(place).is_some_and(|node| master_of(node).is_none()) {
             let slot = key_slot(name);
-            let named = self.keys_in(slot, slot).filter(|((_, _, other), _)| **other == *name);
+            let named = self.keys_in(slot, slot).filter(|((_, (_, other)), _)| **other == *name);
             named.for_each(|(_, key)| key.is_evicted = true);
         }
     }

@@ -391,7 +391,8 @@ impl<'a> Copies<'a> {
         let cause = match *how {
             Handover::Command { ref left_behind } => {
                 let is_now = event.at_ns == self.world.now_ns();
-                let is_there = if is_now { (self.write.is_at)(from) } else { None };
+                let is_there_now = (self.write.is_at)(from);
+                let is_there = if is_now { is_there_now } else { None };
                 let is_left = told_ns > event.at_ns || is_there.unwrap_or(left_behind.contains(slot));
                 if is_left { LossCause::Migration } else { LossCause::CleanMigration }
             }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use rcsim_observe::{Loss, LossCause, Place, Record};
+use rcsim_observe::{Loss, LossCause, Record};
 use rcsim_protocol::key_slot;
 
 use super::key_writes::FirstWrite;

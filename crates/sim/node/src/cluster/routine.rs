@@ -4,7 +4,7 @@
 //! The result must equal that of the full processing; `tests/fast_path.rs` compares the two. A new step that reads the
 //! header needs a condition in [`Cluster::is_routine_heartbeat`].
 
-use rcsim_protocol::bus::{Header, Heartbeat, Message, MessageKind};
+use rcsim_protocol::bus::{Header, Message, MessageKind};
 use rcsim_protocol::{NodeFlags, Registry, Rule};
 
 use super::debug::PacketFilter;

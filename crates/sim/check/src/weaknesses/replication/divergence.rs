@@ -110,7 +110,8 @@ pub(super) fn expired_by_replicating_master(violation: &Violation, scene: Scene<
     if let Some(Event::ReplicationError { error, .. }) =
         violation.detail::<Record>().map(|record| &record.event)
     {
-        return if is_caused_by_missing_key(error) { promotion(first, scene.now_ns) } else { None };
+        let mark = promotion(first, scene.now_ns);
+        return if is_caused_by_missing_key(error) { mark } else { None };
     }
     let first_ns = match violation.detail::<Difference>()? {
         Difference::InSlot => scene.now_ns,

@@ -41,6 +41,7 @@ pub(super) fn start(run: &mut ScriptRun<'_>) -> Option<Reply> {
         });
         (!waits).then_some(result)
     };
+    let code = &invocation.code;
     if !code.compiled().needs_new_interpreter
         && let Ok(interpreter) = run.lua.interpreters.take(code.kind(), version)
     {
@@ -93,7 +94,7 @@ fn start_on_new_stack(run: &mut ScriptRun<'_>) -> Result<StackedScript, Reply> {
     }
     let version = run.script.version;
     let invocation = Invocation::of(run);
-    let script = StackedScript::new(move |ask| match Interpreter::new(code.kind(), version) {
+    let script = StackedScript::new(move |ask| match Interpreter::new(invocation.code.kind(), version) {
         Ok(interpreter) => execute(&interpreter, &invocation, ask),
         Err(error) => (lua_error_to_reply(&error), invocation.random),
     });
