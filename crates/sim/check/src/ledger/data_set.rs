@@ -119,7 +119,7 @@ impl DataSet {
         }
         if !ranges.is_empty() {
             let servers = Server::all(world);
-            ranges.into_iter().for_each(|range| self.look_at(range, history, &servers, world));
+            ranges.into_iter().for_each(|(first, last)| self.look_at(first, last, history, &servers, world));
         }
     }
 
@@ -150,13 +150,14 @@ impl DataSet {
 
     fn look_at(
         &mut self,
-        range: (Slot, Slot),
+        first: Slot,
+        last: Slot,
         history: &History,
         servers: &[Server<'_>],
         world: &dyn WorldView,
     ) {
         let mut known = None;
-        for ((slot, name), key) in self.keys_in(range.0, range.1) {
+        for ((slot, name), key) in self.keys_in(first, last) {
             known = known
                 .filter(|(other, _)| other == slot)
                 .or_else(|| Some((*slot, owner(*slot, history, servers))));
@@ -185,7 +186,7 @@ impl DataSet {
         if self.has_seen_binary || world.has_real_members() {
             return None;
         }
-        self.look_at((Slot::FIRST, Slot::LAST), history, &Server::all(world), world);
+        self.look_at(Slot::FIRST, Slot::LAST, history, &Server::all(world), world);
         let mut losses = BTreeMap::new();
         let mut disks = LiteMap::new();
         for ((slot, name), key) in &self.keys {

@@ -106,10 +106,10 @@ impl Manager {
         self.terminal.line(&format!(">>> Performing hash slots allocation on {count} {nodes}..."));
         let order = interleaved(&self.nodes);
         let (chosen, rest) = order.split_at(masters);
-        for (index, (place, range)) in chosen.iter().zip(shares(masters)).enumerate() {
-            self.terminal.line(&format!("{numbered_master}[{index}] -> Slots {} - {}", range.0, range.1));
+        for (index, (place, (first, last))) in chosen.iter().zip(shares(masters)).enumerate() {
+            self.terminal.line(&format!("{numbered_master}[{index}] -> Slots {first} - {last}"));
             let node = &mut self.nodes[*place];
-            node.holdings.slots = slots_between(range.0, range.1);
+            node.holdings.slots = slots_between(first, last);
             node.is_dirty = true;
         }
         for step in replicas_for(&self.nodes, chosen, rest, replicas) {

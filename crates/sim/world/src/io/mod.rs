@@ -228,8 +228,8 @@ impl Io {
         if self.real_hosts.are_admitted() && self.addresses.node_listening_at(to).is_none() {
             self.find_or_add_real_server_at(to);
         }
-        let destination = self.addresses.route_connection(self.addresses.ip(host_of(from)), to)?;
-        Some(self.connect(host_of(from), destination, purpose, schedule))
+        let (host, port) = self.addresses.route_connection(self.addresses.ip(host_of(from)), to)?;
+        Some(self.connect(host_of(from), host, port, purpose, schedule))
     }
 
     /// Sends a message from one end of a connection.

@@ -210,7 +210,7 @@ impl Server {
     }
 }
 
-fn describe_function(name: &String, function: &Registered) -> Reply {
+fn describe_function(name: &str, function: &Registered) -> Reply {
     let description = function.description.as_ref().map_or(Reply::Null, Reply::bulk);
     let flags = function.flags.flag_names().map(Reply::simple).collect();
     map_reply(vec![("name", Reply::bulk(name)), ("description", description), ("flags", Reply::Set(flags))])
