@@ -272,8 +272,11 @@ impl Checks {
             (due_ns.is_some() || invariant.is_unjudged(&self.facts)).then_some((id, due_ns))
         };
         let has_recovered = self.has_recovered() && self.attributor.due_ns().is_none();
-        self.open =
-            self.invariants.iter().filter(|_| !has_recovered).map(Box::as_ref).filter_map(open).collect();
+        self.open = if has_recovered {
+            Vec::new()
+        } else {
+            self.invariants.iter().map(Box::as_ref).filter_map(open).collect()
+        };
         self.attributor.finish(scene);
     }
 

@@ -1,7 +1,8 @@
 //! Tracks acknowledged writes, and finds out which of them were lost and why.
 //!
 //! A write is safe if a client that follows redirections can read it, or if a later write replaced it.
-//! [`WriteLedger::take_in`] records each acknowledged write, and `look_at_slot` compares those of a slot with its owner's data:
+//! [`WriteLedger::take_in`] records each acknowledged write, and `look_at_slot` compares those of a slot
+//! with the data of its owner:
 //!
 //! * A register has one writer and increasing numbers, so a write is lost if the owner has an older value.
 //! * A counter has lost the acknowledged counts above its present value, and those that were returned twice.
