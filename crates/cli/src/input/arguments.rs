@@ -300,7 +300,7 @@ pub(crate) struct RunArguments {
     /// Make the run inconclusive (exit code 5) if an invariant was not judged
     #[arg(long)]
     pub(crate) require_judged: bool,
-    /// Whether known bugs of real servers fail the run
+    /// Whether known weaknesses of real servers fail the run
     #[arg(long, value_enum, default_value_t, value_name = "ANSWER")]
     pub(crate) known_weaknesses: KnownWeaknessMode,
     /// Use the same random subset of fault types that `rcsim explore --swarm` uses for this seed
@@ -322,7 +322,7 @@ pub(crate) struct RunArguments {
 /// How to treat findings that are known weaknesses of real servers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub(crate) enum KnownWeaknessMode {
-    /// Report known bugs, but do not fail the run
+    /// Report known weaknesses, but do not fail the run
     #[default]
     Allow,
     /// Fail the run, unless the scenario allows that bug

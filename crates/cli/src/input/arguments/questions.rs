@@ -221,7 +221,7 @@ pub(crate) struct ExplainArguments {
     /// The output format: text or one JSON object
     #[arg(long, value_enum, default_value_t)]
     pub(crate) format: TableFormat,
-    /// Whether known bugs of real servers fail a run
+    /// Whether known weaknesses of real servers fail a run
     #[arg(long, value_enum, default_value_t, value_name = "ANSWER")]
     pub(crate) known_weaknesses: KnownWeaknessMode,
     #[command(flatten)]

@@ -114,7 +114,7 @@ pub(crate) struct CompareArguments {
     /// Also write the comparison to this file as a web page with plots
     #[arg(long, value_name = "FILE")]
     pub(crate) html: Option<PathBuf>,
-    /// Whether known bugs of real servers fail a run
+    /// Whether known weaknesses of real servers fail a run
     #[arg(long, value_enum, default_value_t)]
     pub(crate) known_weaknesses: KnownWeaknessMode,
     /// The output format: text or one JSON object
@@ -219,7 +219,7 @@ pub(crate) struct ExploreArguments {
     /// The output format: text, one JSON object, a JUnit file, or GitHub annotations
     #[arg(long, value_enum, default_value_t)]
     pub(crate) format: ExploreFormat,
-    /// Whether known bugs of real servers fail a run
+    /// Whether known weaknesses of real servers fail a run
     #[arg(long, value_enum, default_value_t, value_name = "ANSWER", conflicts_with = "resume")]
     pub(crate) known_weaknesses: KnownWeaknessMode,
     /// Make a run inconclusive (exit code 5) if an invariant was not judged
@@ -303,7 +303,7 @@ pub(crate) struct ShrinkArguments {
     /// Write the scenario to this file instead of printing it
     #[arg(short, long, value_name = "FILE")]
     pub(crate) out: Option<PathBuf>,
-    /// Whether known bugs of real servers fail a run
+    /// Whether known weaknesses of real servers fail a run
     #[arg(long, value_enum, default_value_t, value_name = "ANSWER")]
     pub(crate) known_weaknesses: KnownWeaknessMode,
     #[command(flatten)]
