@@ -11,7 +11,7 @@ use rcsim_protocol::settings::Release;
 use rcsim_protocol::{Series, Version};
 use rcsim_scenario::{
     Action, ActionKind, Entry, Extension, FailoverOption, FaultUnit, Nemesis, NemesisFault, NodeOverride,
-    Origin, RequestFilter, Scenario, Span, StandaloneRole, Target, When,
+    Origin, PlannedEntry, RequestFilter, Scenario, Span, StandaloneRole, Target, When,
 };
 use rcsim_world::{Identity, ServerError, Servers};
 
@@ -103,7 +103,9 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Scenario {
     }
     planned.nemesis = entries.is_empty().then(|| nemesis.clone());
     planned.set_end(scenario.end());
-    entries.into_iter().for_each(|entry| planned.push_drawn(entry, Origin::Nemesis));
+    for entry in entries {
+        planned.push_planned(PlannedEntry { origin: Origin::Nemesis, ..entry.into() });
+    }
     for name in &nodes {
         let version = generator.pick_version(&mut streams.stream("nemesis-version", &[name]));
         let overrides = &mut planned.cluster.nodes;

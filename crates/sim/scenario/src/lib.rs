@@ -56,7 +56,7 @@ pub use cli_call::{CliCall, PretendedCluster, host_and_port, is_local};
 pub use code::{CODES, Code, explain};
 pub use diagnostic::{Colour, Diagnostic, Diagnostics, Severity};
 pub use encoding::{BYTE_ORDER_MARK, NotText, decode, without_mark};
-pub use limits::{limited_duration, read_limited};
+pub use limits::{LONGEST_DELAY, limited_duration, read_limited};
 pub use model::*;
 pub use overrides::whole_path;
 pub use plan::{Plan, PlannedAction, PlannedEntry};

@@ -26,7 +26,7 @@ pub(crate) const MOST_KEYS_IN_LARGE_OPERATIONS: u64 = 100_000_000;
 /// The longest duration: ten years. Sums of several still fit into the 584 years that a clock can count.
 pub(crate) const LONGEST_DURATION: Span = Span::from_secs(10 * 365 * 86_400);
 /// The longest latency, fsync or turn of an event loop. The end of a run waits for multiples of them.
-pub(crate) const LONGEST_DELAY: Span = Span::from_secs(86_400);
+pub const LONGEST_DELAY: Span = Span::from_secs(86_400);
 
 /// Checks that a duration from a user is at most ten years.
 ///

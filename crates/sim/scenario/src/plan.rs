@@ -1,14 +1,18 @@
-//! The timeline as a run reads it. Unlike [`Scenario`], these types are not released and may grow.
+//! The timeline as generators write it and as a run reads it.
+//!
+//! Unlike [`Scenario`], these types are not released and may grow.
 
+use std::collections::BTreeMap;
 use std::ops::Deref;
 use std::sync::Arc;
 
 use rcsim_protocol::Model;
 
 use crate::model::{
-    Action, ActionKind, Aim, AuditDemand, Edge, Expectation, Extension, Origin, ProgramSpec, RequestFilter,
-    RestartChange, Scenario, Span, Target, When,
+    Action, ActionKind, Aim, AuditDemand, Edge, Entry, Expectation, Extension, Member, Origin, ProgramSpec,
+    RequestFilter, RestartChange, Rollout, Scenario, Span, Target, When,
 };
+use crate::read::restart_after;
 use crate::typed::Addition;
 
 /// The decoded entries of a timeline, with the same indexes. Clones share them.
@@ -19,8 +23,10 @@ pub struct Plan {
 }
 
 /// A timeline entry with all that belongs to it.
+///
+/// A generator starts with [`PlannedEntry::new`], and adds the result with [`Scenario::push_planned`]. The fields
+/// `request`, `predecessors`, `kind`, `length` and `model` follow from the others, so it leaves them alone.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct PlannedEntry {
     /// Its name in reports and references, which also names its random stream.
     pub id: String,
@@ -91,6 +97,40 @@ impl Deref for Plan {
 }
 
 impl PlannedEntry {
+    /// A user's entry that must have an effect, like one in a file that has no further keys.
+    pub fn new(id: String, when: When, action: impl Into<Action>) -> PlannedEntry {
+        PlannedEntry::from(Entry { id, when, action: action.into(), must_fire: true })
+    }
+
+    /// The entries for this fault with the key `for`. A fault that ends processes is followed by their restart.
+    pub fn lasting(self, length: Span) -> Vec<PlannedEntry> {
+        let mut fault = self.to_entry();
+        let mut restart = None;
+        match fault.action.length_mut() {
+            Some(own_length) => *own_length = Some(length),
+            None => restart = restart_after(&fault, length),
+        }
+        let restart = restart.map(|restart| self.step(restart));
+        let fault = PlannedEntry { action: fault.action.decode(), length: fault.action.length(), ..self };
+        std::iter::once(fault).chain(restart).collect()
+    }
+
+    /// The entries for a rollout of `nodes`, which are `members` of the cluster. This entry marks their start.
+    pub fn rolling_out(self, rollout: &Rollout, nodes: Vec<String>, members: &[Member]) -> Vec<PlannedEntry> {
+        let mut changes = BTreeMap::new();
+        let steps = rollout.steps(self.to_entry(), nodes, members, &mut changes);
+        let plan = |step: Entry| {
+            let restart_change = changes.remove(&step.id).unwrap_or_default();
+            PlannedEntry { restart_change, ..self.step(step) }
+        };
+        steps.into_iter().map(plan).collect()
+    }
+
+    /// One of the entries that this one stands for, which all have its origin.
+    fn step(&self, step: Entry) -> PlannedEntry {
+        PlannedEntry { origin: self.origin.clone(), ..step.into() }
+    }
+
     /// Its action, unless that is an extension.
     pub fn basic(&self) -> Option<&Action> {
         if let PlannedAction::Basic(action) = &self.action { Some(action) } else { None }

@@ -4,7 +4,7 @@ mod entries;
 
 use rcsim_scenario::RequestMoment;
 
-pub(crate) use entries::{Dose, append_entry};
+pub(crate) use entries::{Dose, RequestTrigger, next_id};
 
 /// In the order in which they are tried: those that find most for their cost come first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -9,9 +9,9 @@ use rcsim_protocol::key_hash::digest;
 use rcsim_protocol::{Command, Reply};
 use rcsim_report::requests::HANDSHAKES;
 use rcsim_report::secrets::Secrets;
-use rcsim_scenario::RequestMoment;
-use serde_json::{Value, json};
+use rcsim_scenario::{RequestFilter, RequestMoment};
 
+use crate::fault::RequestTrigger;
 use crate::pattern;
 
 const SCRIPTS: [&str; 6] = ["EVAL", "EVALSHA", "FCALL", "EVAL_RO", "EVALSHA_RO", "FCALL_RO"];
@@ -195,8 +195,8 @@ impl<'a> Call<'a> {
         Some(Kind { name, key_pattern: key.map(|key| pattern::of_key(key, secrets)), body })
     }
 
-    /// The `when` that selects it in a further run.
-    pub(crate) fn trigger(&self, moment: RequestMoment) -> Option<Value> {
+    /// The trigger that selects it in a further run.
+    pub(crate) fn trigger(&self, moment: RequestMoment) -> Option<RequestTrigger> {
         let kind = self.kind(&Secrets::default())?;
         Some(kind.trigger(self.sender, self.request.number, moment, false))
     }
@@ -231,14 +231,14 @@ impl Kind {
         Vec::from_iter([self.name.clone()].into_iter().chain(body)).join(" ")
     }
 
-    /// The `when` that selects the request with this number. It counts the earlier ones as a run will.
+    /// The trigger that selects the request with this number. It counts the earlier ones as a run will.
     pub(crate) fn trigger(
         &self,
         sender: &Application,
         number: u64,
         moment: RequestMoment,
         counts_only_writes: bool,
-    ) -> Value {
+    ) -> RequestTrigger {
         let counts = |call: &Call<'_>| {
             call.request.number <= number
                 && (moment == RequestMoment::Before || call.has_result())
@@ -246,11 +246,12 @@ impl Kind {
                 && self.is_matched_by(call)
         };
         let nth = calls(sender).filter(counts).count().max(1);
-        let mut when = json!({ "command": self.name, "nth": nth, "moment": moment.word() });
-        for (name, value) in [("key", self.script()), ("key-pattern", self.key_pattern.as_deref())] {
-            value.into_iter().for_each(|value| when[name] = value.into());
-        }
-        when
+        let mut filter = RequestFilter::default();
+        filter.command.clone_from(&self.name);
+        filter.key = self.script().map(str::to_owned);
+        filter.key_pattern.clone_from(&self.key_pattern);
+        filter.moment = Some(moment);
+        RequestTrigger { filter, nth: nth as u32 }
     }
 
     /// The hash of its script or the name of its function.

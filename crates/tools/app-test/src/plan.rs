@@ -25,9 +25,8 @@ use rcsim_protocol::key_hash::mix;
 use rcsim_protocol::{Settings, SharedSort};
 use rcsim_report::secrets::Secrets;
 use rcsim_scenario::{RunEnd, Scenario, Span};
-use serde_json::Value;
 
-use crate::fault::{Dose, Fault, append_entry};
+use crate::fault::{Dose, Fault, RequestTrigger};
 use crate::flaky::Flakiness;
 use crate::judge::Baseline;
 use crate::kinds::{self, Call, Kind};
@@ -146,14 +145,7 @@ impl Search {
         }
         let mut scenario = Scenario { name: self.outline.describe(index), ..self.base.clone() };
         for (position, aimed) in self.injections[index].iter().enumerate() {
-            let when = self.trigger(aimed);
-            for mut entry in aimed.fault.entries(&aimed.dose) {
-                entry["when"] = when.clone();
-                // An entry that ends a fault need not come before the program has passed.
-                entry["must-fire"] = (position == 0 && entry.get("after").is_none()).into();
-                append_entry(&mut scenario, aimed.fault.word(), entry)
-                    .expect("the entries of a search are valid");
-            }
+            aimed.fault.add_to(&mut scenario, &self.trigger(aimed), &aimed.dose, position == 0);
             scenario.until = scenario.until.saturating_add(aimed.dose.length);
         }
         if scenario.expect.is_empty() {
@@ -202,15 +194,15 @@ impl Search {
         self.kinds.push(sent);
     }
 
-    fn trigger(&self, aimed: &AimedFault) -> Value {
+    fn trigger(&self, aimed: &AimedFault) -> RequestTrigger {
         let SentKind { application, kind, .. } = &self.kinds[aimed.kind];
         let application = &self.applications[*application];
         let counts_only_writes = aimed.fault == Fault::WriteLost;
-        let mut when = kind.trigger(application, aimed.request, aimed.fault.moment(), counts_only_writes);
+        let mut trigger = kind.trigger(application, aimed.request, aimed.fault.moment(), counts_only_writes);
         if self.applications.len() > 1 {
-            when["host"] = application.name.clone().into();
+            trigger.filter.host = Some(application.name.clone());
         }
-        when
+        trigger
     }
 }
 

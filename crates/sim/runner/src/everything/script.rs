@@ -1,8 +1,8 @@
 //! The timeline under construction: when the next entry acts, how long faults last, and which nodes they hit.
 
 use rcsim_scenario::{
-    Action, Aim, Awaited, END_OF, Entry, Expectation, MessageAim, Origin, ReplyPattern, RestartChange,
-    Rollout, RunEnd, Scenario, Span, Target, When,
+    Action, Aim, Awaited, END_OF, Entry, Expectation, MessageAim, Origin, PlannedEntry, ReplyPattern,
+    RestartChange, Rollout, RunEnd, Scenario, Span, Target, When,
 };
 
 use super::actions::{cli, command, event, failover_recipients, host, list, pause, restart};
@@ -69,31 +69,28 @@ impl<'a, 'd> Script<'a, 'd> {
     /// Adds an entry. Unless the start is changed, the next entry follows it at once.
     pub(super) fn add(&mut self, action: Action) {
         let entry = self.next_entry(action.kind().word(), action);
-        self.push(entry);
+        self.scenario.push_planned(entry);
     }
 
     /// Adds a fault that ends by itself; a process that it ends is restarted.
     pub(super) fn add_for(&mut self, action: Action, length_ms: u64) {
-        let fault = self.next_entry(action.kind().word(), action);
-        self.push_for(fault, length_ms);
+        self.add_lasting(action, None, length_ms);
+    }
+
+    fn add_lasting(&mut self, action: Action, aim: Option<Aim>, length_ms: u64) {
+        let fault = PlannedEntry { aim, ..self.next_entry(action.kind().word(), action) };
+        self.push_all(fault.lasting(ms(length_ms)));
         self.end_ms = self.end_ms.max(self.now_ms + length_ms);
     }
 
     /// Adds a network fault that ends with its last message, or after this time.
     pub(super) fn add_aimed(&mut self, action: Action, aim: MessageAim, patience_ms: u64) {
-        self.add_for(action, patience_ms);
-        self.aim_last(Aim::Messages(aim));
+        self.add_lasting(action, Some(Aim::Messages(aim)), patience_ms);
     }
 
     pub(super) fn kill_child(&mut self, node: &str) {
-        self.add(Action::Crash(host(node)));
-        self.aim_last(Aim::Child);
-    }
-
-    fn aim_last(&mut self, aim: Aim) {
-        if let Some(id) = self.last_id.clone() {
-            self.scenario.set_aim(id, aim);
-        }
+        let crash = self.next_entry("crash", Action::Crash(host(node)));
+        self.scenario.push_planned(PlannedEntry { aim: Some(Aim::Child), ..crash });
     }
 
     /// Adds a fault that begins when the last one ends. The next entry does not wait for it.
@@ -101,22 +98,14 @@ impl<'a, 'd> Script<'a, 'd> {
         let last = self.last_id.as_ref().expect("a fault has been added");
         let id = format!("{last}-sequel");
         let when = after_all(vec![format!("{END_OF}{last}")]);
-        self.push_for(Entry { id, when, action, must_fire: false }, length_ms);
+        self.push_all(self.drawn_entry(id, when, action).lasting(ms(length_ms)));
         self.end_ms += length_ms;
     }
 
-    fn push_for(&mut self, mut fault: Entry, length_ms: u64) {
-        let mut restart = None;
-        match fault.action.length_mut() {
-            Some(length) => *length = Some(ms(length_ms)),
-            None => restart = rcsim_scenario::restart_after(&fault, ms(length_ms)),
+    fn push_all(&mut self, entries: Vec<PlannedEntry>) {
+        for entry in entries {
+            self.scenario.push_planned(entry);
         }
-        self.push(fault);
-        restart.into_iter().for_each(|restart| self.push(restart));
-    }
-
-    fn push(&mut self, entry: Entry) {
-        self.scenario.push_drawn(entry, self.origin.clone());
     }
 
     /// Notes an action for [`Script::send_repairs`].
@@ -163,22 +152,17 @@ impl<'a, 'd> Script<'a, 'd> {
     /// Adds a restart with further changes.
     pub(super) fn restart_with(&mut self, node: &str, change: RestartChange) {
         let entry = self.next_entry("restart", restart(host(node)));
-        self.scenario.cluster.restart_changes.insert(entry.id.clone(), change);
-        self.push(entry);
+        self.scenario.push_planned(PlannedEntry { restart_change: change, ..entry });
     }
 
     /// Adds the steps of a rollout of these nodes.
     pub(super) fn add_rollout(&mut self, rollout: &Rollout, nodes: Vec<String>) {
         let mark = self.next_entry("rollout", Action::Check(Vec::new()));
-        let cluster = &mut self.scenario.cluster;
-        let members = cluster.members();
-        for step in rollout.steps(mark, nodes, &members, &mut cluster.restart_changes) {
-            self.push(step);
-        }
+        self.push_all(mark.rolling_out(rollout, nodes, &self.scenario.cluster.members()));
     }
 
     /// Gives an action its id and its start.
-    fn next_entry(&mut self, word: &str, action: Action) -> Entry {
+    fn next_entry(&mut self, word: &str, action: Action) -> PlannedEntry {
         self.count += 1;
         let label = match &self.origin {
             Origin::Drill(name) => name,
@@ -197,8 +181,12 @@ impl<'a, 'd> Script<'a, 'd> {
             _ => unreachable!("an entry has a time, or follows another"),
         }
         self.end_ms = self.end_ms.max(self.now_ms);
+        self.drawn_entry(id, when, action)
+    }
+
+    fn drawn_entry(&self, id: String, when: When, action: Action) -> PlannedEntry {
         // A random entry may have no effect, so the scenario does not demand one.
-        Entry { id, when, action, must_fire: false }
+        PlannedEntry { origin: self.origin.clone(), must_fire: false, ..PlannedEntry::new(id, when, action) }
     }
 
     fn follow_last(&mut self, awaits: Awaited, within: Option<Span>, after: Span) {

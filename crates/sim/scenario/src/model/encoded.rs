@@ -1,4 +1,5 @@
-//! What the released types carry although they have no field or variant for it. Only this module takes it apart.
+//! What the released types carry although they have no field or variant for it. Only this module encodes and
+//! decodes it.
 //!
 //! | Meaning | Encoding |
 //! |---|---|
@@ -20,7 +21,7 @@ use rcsim_protocol::{Gather, Model, Version};
 
 use super::{
     Action, ActionKind, Aim, Argument, Cluster, Edge, Entry, EventFilter, Expectation, Extension, LostWrites,
-    Origin, ROLLOUT, RequestFilter, RequestMoment, Scenario, Session, Target, When,
+    Origin, ROLLOUT, RequestFilter, RequestMoment, RestartChange, Scenario, Session, Target, When,
 };
 use crate::json::Json;
 use crate::keys::KeyValue;
@@ -71,7 +72,12 @@ impl RequestFilter {
 
     /// The trigger for the `nth` of these requests, from 1.
     pub fn trigger(self, nth: u32) -> When {
-        When::OnEvent { event: self.encode(), nth, after: super::Span::ZERO }
+        self.delayed_trigger(nth, super::Span::ZERO)
+    }
+
+    /// The trigger for an entry that acts some time `after` the `nth` of these requests.
+    pub fn delayed_trigger(self, nth: u32, after: super::Span) -> When {
+        When::OnEvent { event: self.encode(), nth, after }
     }
 }
 
@@ -113,6 +119,12 @@ impl Expectation {
 }
 
 impl Target {
+    /// The host that has sent the triggering request.
+    #[doc(hidden)]
+    pub fn sender() -> Target {
+        Target::Terminal(SENDER.to_owned())
+    }
+
     /// Whether it stands for the host that has sent the triggering request.
     #[doc(hidden)]
     pub fn is_sender(&self) -> bool {
@@ -155,9 +167,14 @@ impl From<Extension> for Action {
 impl Session {
     /// The older spelling of a session that is not tracked. Drawn plans have it, so that their seeds keep their runs.
     pub fn untracked_command(node: Target, name: &str, lines: Vec<String>) -> Action {
-        let words = [format!("{SESSION}{UNTRACKED}{name}")].into_iter().chain(lines);
-        Action::Command { node, argv: words.map(Argument::Text).collect(), reply: None }
+        command_of_session(node, &format!("{UNTRACKED}{name}"), lines)
     }
+}
+
+/// A session in its older spelling.
+fn command_of_session(node: Target, name: &str, lines: Vec<String>) -> Action {
+    let words = [format!("{SESSION}{name}")].into_iter().chain(lines);
+    Action::Command { node, argv: words.map(Argument::Text).collect(), reply: None }
 }
 
 impl Action {
@@ -205,12 +222,47 @@ impl Action {
         if let Action::Crash(who) = self { who.parents() } else { None }
     }
 
-    fn decode(&self) -> PlannedAction {
+    pub(crate) fn decode(&self) -> PlannedAction {
         if let Some(parents) = self.parents() {
             return PlannedAction::Basic(Action::Crash(parents.clone()));
         }
         let extension = self.extension().cloned().or_else(|| self.session().map(Extension::Session));
         extension.map_or_else(|| PlannedAction::Basic(self.clone()), PlannedAction::Extension)
+    }
+}
+
+/// Decodes an entry by itself, without what the side tables and the other entries of a scenario say about it.
+impl From<Entry> for PlannedEntry {
+    fn from(Entry { id, when, action, must_fire }: Entry) -> PlannedEntry {
+        PlannedEntry {
+            id,
+            origin: Origin::User,
+            request: RequestFilter::of(&when),
+            when,
+            predecessors: Vec::new(),
+            kind: action.kind(),
+            action: action.decode(),
+            length: action.length(),
+            aim: action.parents().map(|_| Aim::Child),
+            restart_change: RestartChange::default(),
+            model: None,
+            must_fire,
+        }
+    }
+}
+
+impl PlannedEntry {
+    /// The part of it that an [`Entry`] has fields for.
+    pub(crate) fn to_entry(&self) -> Entry {
+        let action = match self.action.clone() {
+            PlannedAction::Basic(action) => action,
+            // The spelling of a session shows in reports and saved plans, so it is kept.
+            PlannedAction::Extension(Extension::Session(session)) if self.kind == ActionKind::Command => {
+                command_of_session(session.node, &session.name, session.lines)
+            }
+            PlannedAction::Extension(extension) => extension.into(),
+        };
+        Entry { id: self.id.clone(), when: self.when.clone(), action, must_fire: self.must_fire }
     }
 }
 
@@ -234,16 +286,22 @@ impl Scenario {
         self.timeline.iter().all(|entry| self.origin_of(&entry.id).is_drawn())
     }
 
-    /// Appends an entry that rcsim has generated.
+    /// Encodes an entry and appends it. Unlike an entry in a file, it is not validated.
     #[doc(hidden)]
-    pub fn push_drawn(&mut self, entry: Entry, origin: Origin) {
-        self.cluster.origins.insert(entry.id.clone(), origin);
-        self.timeline.push(entry);
+    pub fn push_planned(&mut self, entry: PlannedEntry) {
+        self.timeline.push(entry.to_entry());
+        let PlannedEntry { id, origin, aim, restart_change, .. } = entry;
+        if let Some(aim) = aim {
+            self.set_aim(id.clone(), aim);
+        }
+        restart_change.add_to(&mut self.cluster.restart_changes, id.clone());
+        if origin.is_drawn() {
+            self.cluster.origins.insert(id, origin);
+        }
     }
 
     /// Narrows down the fault of the entry with this id.
-    #[doc(hidden)]
-    pub fn set_aim(&mut self, id: String, aim: Aim) {
+    pub(crate) fn set_aim(&mut self, id: String, aim: Aim) {
         if aim == Aim::Child
             && let Some(Entry { action: Action::Crash(who), .. }) =
                 self.timeline.iter_mut().find(|it| it.id == id)
@@ -275,22 +333,16 @@ impl Scenario {
             let (edge, id) = split_edge(reference);
             Some((edge, *indexes.get(id)?))
         };
-        let decode = |Entry { id, when, action, must_fire }: &Entry| PlannedEntry {
-            id: id.clone(),
+        let decode = |entry @ Entry { id, when, action, .. }: &Entry| PlannedEntry {
             origin: self.origin_of(id).clone(),
-            when: when.clone(),
-            request: RequestFilter::of(when),
             predecessors: match when {
                 When::Following { since, .. } => since.iter().filter_map(predecessor).collect(),
                 _ => Vec::new(),
             },
-            kind: action.kind(),
-            action: action.decode(),
-            length: action.length(),
             aim: self.aim_of(id, action),
             restart_change: self.cluster.restart_changes.get(id).cloned().unwrap_or_default(),
             model: self.model_started_by(id, action),
-            must_fire: *must_fire,
+            ..entry.clone().into()
         };
         entries.iter().map(decode).collect()
     }

@@ -45,7 +45,7 @@ struct Steps<'a> {
 impl Rollout {
     /// The entries for a rollout of `nodes`, which are `members` of the cluster. `mark` becomes the first entry, and
     /// has the id and the time. Further changes of the restarts are added to `changes`.
-    pub fn steps(
+    pub(crate) fn steps(
         &self,
         mark: Entry,
         mut nodes: Vec<String>,

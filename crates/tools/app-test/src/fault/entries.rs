@@ -1,13 +1,14 @@
 //! Writes a fault as timeline entries, and recognises it in those of a saved finding.
 
 use rcsim_scenario::{
-    Action, ActionKind, Address, Extension, FailoverOption, Plan, PlannedAction, PlannedEntry, RequestMoment,
-    Scenario, Span, Target, Vocabulary,
+    Action, ActionKind, Address, DiskContents, Extension, FailoverOption, Plan, PlannedAction, PlannedEntry,
+    Readiness, ReadyState, RequestFilter, RequestMoment, Rollout, RolloutAddress, RolloutOrder, Scenario,
+    Session, Span, Target, When,
 };
-use serde_json::{Value, json};
 
 use super::Fault;
 
+const SECOND: Span = Span::from_secs(1);
 const FILL_MEMORY: &str = "CONFIG SET maxmemory 1";
 const DROP_SUBSCRIBERS: &str = "CLIENT KILL TYPE pubsub";
 const DROP_REPLICAS: &str = "CLIENT KILL TYPE replica";
@@ -29,38 +30,94 @@ pub(crate) struct Dose {
     pub(crate) spare_key: String,
 }
 
+/// The request at which a fault acts.
+#[derive(Clone, Debug)]
+pub(crate) struct RequestTrigger {
+    pub(crate) filter: RequestFilter,
+    /// Its number among the requests that match the filter, from 1.
+    pub(crate) nth: u32,
+}
+
+impl RequestTrigger {
+    /// The time of an entry that acts at this request.
+    pub(crate) fn when(&self) -> When {
+        self.filter.clone().trigger(self.nth)
+    }
+}
+
+/// One thing that a fault does at its request. A step may become several entries.
+enum Step {
+    Once(Action),
+    /// An action that is undone after this time.
+    For(Action, Span),
+    /// An action that ends the fault, this long after the request.
+    End(Action, Span),
+    Rollout(Box<Rollout>),
+}
+
 impl Fault {
-    /// Its entries, without their `when`.
-    pub(crate) fn entries(self, dose: &Dose) -> Vec<Value> {
-        let length = dose.length.to_string();
-        match self {
-            Fault::ReplyLost => vec![json!({ "lose-reply": true })],
-            Fault::WriteLost => vec![json!({ "lose-write": true, "for": "1s" })],
-            Fault::Reset | Fault::SubscriberReset => vec![json!({ "reset-connection": true })],
-            // Unlike TAKEOVER, FORCE leaves the replica the time to receive the earlier writes.
-            Fault::BriefCrash => {
-                vec![json!({ "crash": "it", "for": "1s" }), json!({ "failover": "it", "mode": "force" })]
+    /// Appends its entries to a timeline. With `must_fire`, a run in which they have no effect is inconclusive.
+    pub(crate) fn add_to(
+        self,
+        scenario: &mut Scenario,
+        trigger: &RequestTrigger,
+        dose: &Dose,
+        must_fire: bool,
+    ) {
+        for step in self.steps(dose) {
+            let id = next_id(scenario, self.word());
+            let entry = |when, action| PlannedEntry { must_fire, ..PlannedEntry::new(id, when, action) };
+            let entries = match step {
+                Step::Once(action) => vec![entry(trigger.when(), action)],
+                Step::For(action, length) => entry(trigger.when(), action).lasting(length),
+                Step::End(action, delay) => {
+                    let when = trigger.filter.clone().delayed_trigger(trigger.nth, delay);
+                    // The program may pass before the fault ends.
+                    vec![PlannedEntry { must_fire: false, ..entry(when, action) }]
+                }
+                Step::Rollout(rollout) => {
+                    let members = scenario.cluster.members();
+                    let nodes = members.iter().map(|member| member.name.clone()).collect();
+                    entry(trigger.when(), Action::Check(Vec::new())).rolling_out(&rollout, nodes, &members)
+                }
+            };
+            for entry in entries {
+                scenario.push_planned(entry);
             }
-            Fault::Restart => vec![json!({ "stop": "it", "for": "1s" })],
-            Fault::Crash => vec![json!({ "crash": "it", "for": length })],
-            Fault::CrashForGood => vec![json!({ "crash": "it" })],
-            Fault::Freeze => vec![json!({ "pause": "it", "for": length })],
-            Fault::Silence => vec![json!({ "power-off": "it" })],
-            Fault::Failover => vec![json!({ "failover": "it" })],
-            Fault::SlotHalfMoved => vec![json!({ "move-slot": true, "half": true, "for": "200ms" })],
-            Fault::SlotMoved => vec![json!({ "move-slot": true })],
-            Fault::ReplicaLags => vec![json!({ "lag-replicas": "it", "by": "1s", "for": "2s" })],
-            Fault::Killed => vec![json!({ "crash": "host-of:it", "for": "1s" })],
-            Fault::PausedAfter | Fault::PausedBefore => vec![json!({ "pause": "host-of:it", "for": length })],
-            Fault::MessageMissed => vec![session("all", &[DROP_SUBSCRIBERS])],
+        }
+    }
+
+    fn steps(self, dose: &Dose) -> Vec<Step> {
+        let once = |extension: Extension| Step::Once(extension.into());
+        let failover = |option| once(Extension::Failover { who: Target::It, option });
+        let move_slot = |is_half, stop| once(Extension::MoveSlot { is_set: true, is_half, stop });
+        let crash = Action::Crash(Target::It);
+        match self {
+            Fault::ReplyLost => vec![once(Extension::LoseReply(true))],
+            Fault::WriteLost => vec![once(Extension::LoseWrite { is_set: true, away: Some(SECOND) })],
+            Fault::Reset | Fault::SubscriberReset => vec![once(Extension::ResetConnection(true))],
+            // Unlike TAKEOVER, FORCE leaves the replica the time to receive the earlier writes.
+            Fault::BriefCrash => vec![Step::For(crash, SECOND), failover(FailoverOption::Force)],
+            Fault::Restart => {
+                vec![Step::For(Action::Stop { who: Target::It, grace: Span::from_secs(10) }, SECOND)]
+            }
+            Fault::Crash => vec![Step::For(crash, dose.length)],
+            Fault::CrashForGood => vec![Step::Once(crash)],
+            Fault::Freeze => vec![pause(Target::It, dose.length)],
+            Fault::Silence => vec![Step::Once(Action::PowerOff(Target::It))],
+            Fault::Failover => vec![failover(FailoverOption::Manual)],
+            Fault::SlotHalfMoved => vec![move_slot(true, Some(Span::from_millis(200)))],
+            Fault::SlotMoved => vec![move_slot(false, None)],
+            Fault::ReplicaLags => {
+                let length = Some(Span::from_secs(2));
+                vec![once(Extension::LagReplicas { who: Target::It, by: SECOND, length })]
+            }
+            Fault::Killed => vec![Step::For(Action::Crash(Target::sender()), SECOND)],
+            Fault::PausedAfter | Fault::PausedBefore => vec![pause(Target::sender(), dose.length)],
+            Fault::MessageMissed => vec![Step::Once(session(Target::All, &[DROP_SUBSCRIBERS]))],
             Fault::MemoryFull => full_memory(dose),
             Fault::ReplicaLoading => loading_replica(dose),
-            Fault::NewAddresses => vec![
-                json!({ "pause": "host-of:it", "for": length }),
-                json!({
-                    "rollout": "all", "order": "failover-first", "away": "0s", "address": "new", "ready": "synced",
-                }),
-            ],
+            Fault::NewAddresses => vec![pause(Target::sender(), dose.length), move_all_nodes()],
         }
     }
 
@@ -131,18 +188,9 @@ impl Fault {
     }
 }
 
-/// Adds an entry whose ID begins with `word`; `None` if it is invalid.
-pub(crate) fn append_entry(scenario: &mut Scenario, word: &str, mut entry: Value) -> Option<()> {
-    entry["id"] = format!("{word}-{}", scenario.timeline.len()).into();
-    // The user's own timeline cannot be read without the vocabulary of the runner, so it stays out.
-    let mut reader = Scenario::named("any");
-    if entry.get("rollout").is_some() {
-        reader.cluster = scenario.cluster.clone();
-    }
-    scenario.hosts().iter().for_each(|host| reader.add_host(host));
-    let added = reader.addition_at(Span::ZERO, entry, &Vocabulary::default()).ok()?;
-    scenario.timeline.extend(added.entries);
-    Some(())
+/// The ID for the next entry of a timeline. Only people read its first word.
+pub(crate) fn next_id(scenario: &Scenario, word: &str) -> String {
+    format!("{word}-{}", scenario.timeline.len())
 }
 
 fn is_forced_failover(entry: &PlannedEntry) -> bool {
@@ -150,43 +198,91 @@ fn is_forced_failover(entry: &PlannedEntry) -> bool {
     *option != FailoverOption::Manual
 }
 
-fn session(node: &str, commands: &[&str]) -> Value {
-    json!({ "session": { "node": node, "name": "rcsim", "commands": commands } })
+fn pause(who: Target, length: Span) -> Step {
+    Step::Once(Action::Pause { who, length: Some(length) })
 }
 
-fn full_memory(dose: &Dose) -> Vec<Value> {
-    let mut end = session("it", &[&format!("CONFIG SET maxmemory {}", dose.maxmemory)]);
-    end["after"] = "2s".into();
-    vec![session("it", &[FILL_MEMORY]), end]
+fn session(node: Target, commands: &[&str]) -> Action {
+    let lines = commands.iter().map(ToString::to_string).collect();
+    Extension::Session(Session { node, name: "rcsim".to_owned(), lines, is_tracked: true }).into()
+}
+
+fn full_memory(dose: &Dose) -> Vec<Step> {
+    let restore = format!("CONFIG SET maxmemory {}", dose.maxmemory);
+    vec![
+        Step::Once(session(Target::It, &[FILL_MEMORY])),
+        Step::End(session(Target::It, &[&restore]), Span::from_secs(2)),
+    ]
+}
+
+/// Restarts one node after the other at a new address.
+fn move_all_nodes() -> Step {
+    Step::Rollout(Box::new(Rollout {
+        nodes: Target::All,
+        order: RolloutOrder::FailoverFirst,
+        pre_stop: None,
+        grace: Span::from_secs(30),
+        away: Span::ZERO,
+        disk: DiskContents::Kept,
+        address: RolloutAddress::New,
+        version: None,
+        settings: Vec::new(),
+        ready: Readiness::State(ReadyState::Synced),
+        min_ready: Span::ZERO,
+    }))
 }
 
 /// A full sync leaves the replica's client connections open, which a restart would not.
-fn loading_replica(dose: &Dose) -> Vec<Value> {
+fn loading_replica(dose: &Dose) -> Vec<Step> {
     let slow_load = format!("CONFIG SET key-load-delay {}", dose.key_load_us);
     let overrun = format!("EVAL \"{OVERRUN_BACKLOG}\" 1 {}", dose.spare_key);
+    let master = Target::MasterOfNode(Box::new(Target::It));
     vec![
-        json!({ "pause": "host-of:it", "for": "300ms" }),
-        session("it", &[&slow_load]),
-        session("master-of:it", &[PREPARE_FULL_SYNC, DROP_REPLICAS, &overrun]),
+        pause(Target::sender(), Span::from_millis(300)),
+        Step::Once(session(Target::It, &[&slow_load])),
+        Step::Once(session(master, &[PREPARE_FULL_SYNC, DROP_REPLICAS, &overrun])),
     ]
 }
 
 #[cfg(test)]
+impl RequestTrigger {
+    /// The first GET, at the moment that this fault needs.
+    pub(crate) fn first_get(fault: Fault) -> RequestTrigger {
+        let mut filter = RequestFilter::default();
+        "GET".clone_into(&mut filter.command);
+        filter.moment = Some(fault.moment());
+        RequestTrigger { filter, nth: 1 }
+    }
+}
+
+#[cfg(test)]
 mod tests {
+    use rcsim_scenario::Vocabulary;
+
     use super::*;
+
+    fn scenario_with(fault: Fault) -> Scenario {
+        let dose = Dose { length: Span::from_secs(8), spare_key: "spare".to_owned(), ..Dose::default() };
+        let mut scenario = Scenario::named("x");
+        fault.add_to(&mut scenario, &RequestTrigger::first_get(fault), &dose, true);
+        scenario
+    }
 
     #[test]
     fn each_fault_is_recognised_in_its_entries() {
-        let dose = Dose { length: Span::from_secs(8), spare_key: "spare".to_owned(), ..Dose::default() };
         for fault in Fault::ALL {
-            let mut scenario = Scenario::named("x");
-            for mut entry in fault.entries(&dose) {
-                entry["when"] = json!({ "command": "GET", "moment": fault.moment().word() });
-                append_entry(&mut scenario, "any", entry).unwrap();
-            }
-            let plan = Plan::of(&scenario);
+            let plan = Plan::of(&scenario_with(fault));
             let found = Vec::from_iter(Fault::all_in(&plan).into_iter().map(|(fault, _)| fault));
             assert_eq!(found, [fault]);
+        }
+    }
+
+    #[test]
+    fn the_saved_entries_of_each_fault_are_valid_and_are_read_back_unchanged() {
+        for fault in Fault::ALL {
+            let scenario = scenario_with(fault);
+            let read = rcsim_scenario::parse(&scenario.to_json(), "x", &Vocabulary::default());
+            assert_eq!(read.unwrap_or_else(|errors| panic!("{errors}")).timeline, scenario.timeline);
         }
     }
 }

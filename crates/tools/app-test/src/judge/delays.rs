@@ -4,8 +4,7 @@
 
 use rcsim_protocol::conversation::may_block;
 use rcsim_report::rounded;
-use rcsim_scenario::{RequestMoment, Span};
-use serde_json::json;
+use rcsim_scenario::{Action, Distribution, LONGEST_DELAY, PlannedEntry, RequestMoment, Span, Target};
 
 use super::Control;
 use super::attempts::{PROMPT_NS, earlier_attempts, is_unanswered};
@@ -58,9 +57,7 @@ fn failure_of_downtime<'a>(
     hit: &Call<'_>,
     control: Control<'_>,
 ) -> Option<Evidence<'a>> {
-    let entry = json!({ "pause": "host-of:it", "for": "1s" });
-    let scenario = record.with_entry_at(record.scenario_without_faults(), hit, RequestMoment::After, entry);
-    let sentence = match scenario.and_then(|it| control(&it)).map(|run| run.ending) {
+    let sentence = match run_with_pause(record, hit, control) {
         Some(Ending::Passed) => return None,
         Some(_) => "the program also fails if it is only paused for as long as it was down",
         None => "no control run could show whether the time for which it was down is the cause",
@@ -86,16 +83,36 @@ fn duration_ns(call: &Call<'_>, record: &Record<'_>) -> u64 {
     call.request.ended_ns.unwrap_or_else(|| record.end_ns(call.sender)).saturating_sub(sent_ns)
 }
 
+fn run_with_pause(record: &Record<'_>, hit: &Call<'_>, control: Control<'_>) -> Option<Ending> {
+    let pause = Action::Pause { who: Target::sender(), length: Some(Span::from_secs(1)) };
+    let mut scenario = record.scenario_without_faults();
+    scenario.push_planned(record.control_entry(&scenario, hit, RequestMoment::After, pause)?);
+    Some(control(&scenario)?.ending)
+}
+
 fn run_with_delay(
     record: &Record<'_>,
     hit: &Call<'_>,
     delay_ns: u64,
     control: Control<'_>,
 ) -> Option<Ending> {
-    let delay = Span::from_millis(delay_ns.div_ceil(1_000_000).max(1)).to_string();
-    let network = json!({ "between": ["host-of:it", "all"], "one-way": true, "latency": delay });
-    let entry = json!({ "network": network, "for": delay, "must-fire": false });
-    let scenario =
-        record.with_entry_at(record.scenario_without_faults(), hit, RequestMoment::Before, entry)?;
+    let delay = Span::from_millis(delay_ns.div_ceil(1_000_000).max(1));
+    if delay > LONGEST_DELAY {
+        return None;
+    }
+    let slow_link = Action::Network {
+        between: (Target::sender(), Target::All),
+        latency: Some(Distribution::Constant(delay)),
+        loss: None,
+        drop: Vec::new(),
+        refuse: false,
+        reset: false,
+        bandwidth: None,
+        one_way: true,
+        length: Some(delay),
+    };
+    let mut scenario = record.scenario_without_faults();
+    let entry = record.control_entry(&scenario, hit, RequestMoment::Before, slow_link)?;
+    scenario.push_planned(PlannedEntry { must_fire: false, ..entry });
     Some(control(&scenario)?.ending)
 }

@@ -5,13 +5,12 @@ use std::cell::OnceCell;
 use rcsim_observe::impact::Impact;
 use rcsim_observe::{Application, LoggedRequest, Summary};
 use rcsim_report::secrets::Secrets;
-use rcsim_scenario::{ActionKind, Plan, PlannedEntry, RequestMoment, Scenario};
-use serde_json::Value;
+use rcsim_scenario::{Action, ActionKind, Plan, PlannedEntry, RequestMoment, Scenario};
 
 use super::Baseline;
 use super::attempts::{Attempts, Setback};
 use super::output::Output;
-use crate::fault::{Fault, append_entry};
+use crate::fault::{Fault, next_id};
 use crate::kinds::Call;
 use crate::plan::outage;
 use crate::{Backend, Observed, Search};
@@ -163,20 +162,19 @@ impl<'a> Record<'a> {
         }
     }
 
-    /// Adds an entry for a control run, which waits for this call.
-    pub(super) fn with_entry_at(
+    /// The next entry for the scenario of a control run. It waits for this call.
+    pub(super) fn control_entry(
         &self,
-        mut scenario: Scenario,
+        scenario: &Scenario,
         call: &Call<'_>,
         moment: RequestMoment,
-        mut entry: Value,
-    ) -> Option<Scenario> {
-        entry["when"] = call.trigger(moment)?;
+        action: Action,
+    ) -> Option<PlannedEntry> {
+        let mut trigger = call.trigger(moment)?;
         if self.attempts.applications.len() > 1 {
-            entry["when"]["host"] = call.sender.name.clone().into();
+            trigger.filter.host = Some(call.sender.name.clone());
         }
-        append_entry(&mut scenario, "control", entry)?;
-        Some(scenario)
+        Some(PlannedEntry::new(next_id(scenario, "control"), trigger.when(), action))
     }
 }
 

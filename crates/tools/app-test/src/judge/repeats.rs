@@ -7,8 +7,7 @@ use std::collections::BTreeSet;
 
 use rcsim_observe::LoggedRequest;
 use rcsim_protocol::Reply;
-use rcsim_scenario::{ActionKind, RequestMoment};
-use serde_json::json;
+use rcsim_scenario::{ActionKind, Extension, RequestMoment};
 
 use super::Control;
 use super::facts::Evidence;
@@ -115,12 +114,9 @@ impl<'r, 'a> Repeats<'r, 'a> {
         let call = record.attempts.recent().find(|call| std::ptr::eq(call.request, *first))?;
         let mut scenario = record.run.scenario.clone();
         scenario.timeline.retain(|entry| entry.action.kind() != ActionKind::LoseReply);
-        control(&record.with_entry_at(
-            scenario,
-            call,
-            RequestMoment::Before,
-            json!({ "reset-connection": true }),
-        )?)
+        let reset = Extension::ResetConnection(true).into();
+        scenario.push_planned(record.control_entry(&scenario, call, RequestMoment::Before, reset)?);
+        control(&scenario)
     }
 }
 

@@ -64,10 +64,10 @@ mod tests {
             { "at": "900ms", "pause": "n1", "for": "1ms" },
             { "at": "100ms", "crash": "n2", "for": "200ms" }, { "at": "500ms", "crash": "n2", "for": "1ms" }] }"#;
         let mut plan = rcsim_scenario::parse(text, "x", &rcsim_runner::vocabulary()).expect("it is valid");
-        plan.timeline
-            .split_off(1)
-            .into_iter()
-            .for_each(|it| plan.push_drawn(it, rcsim_scenario::Origin::Nemesis));
+        for entry in plan.timeline.split_off(1) {
+            let origin = rcsim_scenario::Origin::Nemesis;
+            plan.push_planned(rcsim_scenario::PlannedEntry { origin, ..entry.into() });
+        }
         let run = rcsim_runner::run(&plan, &rcsim_runner::Options::seeded(1));
         let cut = |ms: u64| Cut::of(&plan, [&run; 2], ms * 1_000_000);
         assert_eq!((cut(150), cut(500)), (Some(Cut { kept: vec![0, 1, 2], until_ns: 7_900_000_000 }), None));

@@ -166,7 +166,9 @@ fn two_commands_of_long_sessions_are_found_in_few_runs() {
             0 => Session::untracked_command(node, &name, lines),
             _ => Extension::Session(Session { node, name, lines, is_tracked: true }).into(),
         };
-        scenario.push_drawn(Entry { action, ..crash(number, "n1", 1000) }, rcsim_scenario::Origin::Nemesis);
+        let entry = Entry { action, ..crash(number, "n1", 1000) };
+        let origin = rcsim_scenario::Origin::Nemesis;
+        scenario.push_planned(rcsim_scenario::PlannedEntry { origin, ..entry.into() });
     }
     let holds =
         |scenario: &Scenario| ["ECHO 7-2", "ECHO 50-4"].iter().all(|it| scenario.to_json().contains(it));

@@ -1,6 +1,8 @@
 //! Adds the bursts of commands to a timeline: throughout the run, right after its other entries, and at events.
 
-use rcsim_scenario::{Action, Argument, Awaited, Entry, Origin, ReplyPattern, Scenario, Session, Span, When};
+use rcsim_scenario::{
+    Action, Argument, Awaited, Origin, PlannedEntry, ReplyPattern, Scenario, Session, Span, When,
+};
 
 use super::arguments::Writer;
 use super::keys::{Key, Kind};
@@ -317,7 +319,8 @@ impl<'a, 'd> Traffic<'a, 'd> {
             return;
         }
         let id = format!("{ID_PREFIX}{}-random-commands", self.scenario.timeline.len() + 1);
-        self.scenario.push_drawn(Entry { id, when, action, must_fire: false }, Origin::Nemesis);
+        let entry = PlannedEntry::new(id, when, action);
+        self.scenario.push_planned(PlannedEntry { origin: Origin::Nemesis, must_fire: false, ..entry });
     }
 }
 

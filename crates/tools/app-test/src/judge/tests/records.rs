@@ -22,9 +22,8 @@ use rcsim_observe::{Application, Judgement, Place, RequestEnd, RequestSubject, S
 use rcsim_protocol::key_hash::digest;
 use rcsim_protocol::{Command, Reply};
 use rcsim_scenario::{Plan, Scenario, Span};
-use serde_json::json;
 
-use crate::fault::{Dose, Fault, append_entry};
+use crate::fault::{Dose, Fault, RequestTrigger};
 use crate::{Abilities, Ending, Observed, Search};
 
 pub(crate) const PASSES: &str = "passed";
@@ -160,10 +159,7 @@ fn scenario(faults: &[Fault]) -> Scenario {
     let mut scenario = Scenario::named("x");
     let dose = Dose { length: Span::from_secs(1), spare_key: "spare".to_owned(), ..Dose::default() };
     for fault in faults {
-        for mut entry in fault.entries(&dose) {
-            entry["when"] = json!({ "command": "GET", "moment": fault.moment().word() });
-            append_entry(&mut scenario, fault.word(), entry).unwrap();
-        }
+        fault.add_to(&mut scenario, &RequestTrigger::first_get(*fault), &dose, true);
     }
     scenario
 }
