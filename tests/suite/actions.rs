@@ -117,6 +117,23 @@ fn an_entry_keeps_its_origin_and_its_options_under_any_name() {
 }
 
 #[test]
+fn the_decoded_entries_of_a_scenario_encode_to_the_same_scenario() {
+    let original = scenario(
+        r#"{ "at": "100ms", "crash": "n1", "part": "child" },
+        { "at": "200ms", "stop": "n2", "for": "100ms", "origin": "nemesis" },
+        { "at": "300ms", "rollout": ["n3", "n4"], "address": "reused", "settings": { "appendonly": "yes" } },
+        { "at": "400ms", "session": { "node": "n1", "name": "a", "commands": ["MULTI"] } },
+        { "at": "500ms", "command": { "node": "n1", "argv": ["session:b", "PING"] } },
+        { "when": { "command": "GET", "key": "k" }, "lose-reply": true, "must-fire": false }"#,
+    );
+    let mut copy = scenario("");
+    for entry in Plan::of(&original).iter() {
+        copy.push_planned(entry.clone());
+    }
+    assert_eq!(copy, original);
+}
+
+#[test]
 #[ignore = "slow"]
 fn a_plan_from_before_the_key_origin_gets_the_same_origins() {
     let template = parse(r#"{ "name": "x", "nemesis": { "faults": "everything" } }"#, "x.json");

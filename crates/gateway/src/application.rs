@@ -18,7 +18,7 @@ impl Gateway {
             first_ns.is_some() && first_ns <= self.simulation.troubled_ns(self.external_client);
         let mut summary = self.simulation.into_summary();
         summary.programs.push(ProgramRun { terminal: CLIENTS_NAME.to_owned(), ..program });
-        summary.names.judgement = Some(summary.judgement().clone().of_applications(vec![application]).into());
+        summary.details_mut().applications = vec![application];
         summary
     }
 }

@@ -182,5 +182,5 @@ pub fn parse(text: &str) -> Result<rcsim_scenario::Scenario, Error> {
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
 pub fn verdict_line(summary: &rcsim_observe::Summary) -> String {
-    rcsim_report::VerdictText::of(summary).line()
+    rcsim_report::VerdictText::of(&summary.reconciled()).line()
 }

@@ -279,7 +279,8 @@ impl Simulation {
             rcsim_runner::require_judged(&mut summary);
         }
         if self.run.world().binaries().has_failed() {
-            summary.findings.truncate(count_valid_findings(&summary.findings, &self.run));
+            let valid = count_valid_findings(&summary.findings, &self.run);
+            summary.set_findings(summary.judged_findings()[..valid].to_vec());
             summary.losses.clear();
             summary.verdict = Verdict::Unknown;
         }

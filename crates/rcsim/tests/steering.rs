@@ -582,3 +582,48 @@ fn a_simulation_that_must_be_judged_passes_only_after_the_time_limits() {
     cluster.run_for(Duration::from_secs(90));
     assert_eq!(cluster.finish().verdict, Verdict::Passed);
 }
+
+/// A run that gets two wrong replies at the same moment.
+fn two_wrong_replies() -> Summary {
+    let text = r#"{ "name": "x", "until": "1s", "timeline": [
+        { "id": "one", "at": "500ms", "command": { "node": "n1", "argv": ["ECHO", "a"] }, "reply": "x" },
+        { "id": "two", "at": "500ms", "command": { "node": "n1", "argv": ["ECHO", "b"] }, "reply": "y" }] }"#;
+    rcsim::run(&rcsim::parse(text).expect("it is valid"), &Options::seeded(1))
+}
+
+#[test]
+fn each_finding_leads_to_its_own_entry() {
+    let summary = two_wrong_replies();
+    let entries = Vec::from_iter(summary.findings.iter().map(|it| summary.judgement().entry_of(it)));
+    assert_eq!(entries, [Some("one"), Some("two")]);
+}
+
+#[test]
+fn the_verdict_line_follows_the_edits_of_a_summary() {
+    let mut summary = two_wrong_replies();
+    let line = rcsim::verdict_line(&summary);
+    assert!(line.contains("one on n1"), "{line}");
+    summary.findings[0].text = "reworded".to_owned();
+    assert_eq!(rcsim::verdict_line(&summary), line, "a reworded finding keeps its facts");
+
+    let own = Finding {
+        id: "S3".to_owned(),
+        kind: rcsim::types::FindingKind::Safety,
+        ..summary.findings[0].clone()
+    };
+    summary.findings = vec![own];
+    let line = rcsim::verdict_line(&summary);
+    assert!(line.contains("(S3)") && !line.contains("one on n1"), "{line}");
+
+    let by_hand = Summary { names: rcsim::types::Names::default(), ..summary };
+    let line = rcsim::verdict_line(&by_hand);
+    assert!(line.contains("an invariant was violated (S3)"), "{line}");
+}
+
+#[test]
+fn the_report_of_a_failure_follows_the_edits_of_its_summary() {
+    let mut failure = quick().failure("an assertion");
+    assert!(!format!("{failure:#}").contains("my own words"));
+    "my own words".clone_into(&mut failure.summary.findings[0].text);
+    assert!(format!("{failure:#}").contains("my own words"), "{failure:#}");
+}

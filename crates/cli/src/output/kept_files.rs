@@ -65,8 +65,7 @@ impl KeptFiles {
         program_inputs::protect_all_read()?;
         // After a signal that has ended the run, the files are still wanted. A signal from now on is meant for this work.
         let was_run_interrupted = interrupt::was_pressed();
-        let mut applications = run.judgement().applications().to_vec();
-        for application in &mut applications {
+        for application in &mut run.details_mut().applications {
             for path in std::mem::take(&mut application.discarded_files) {
                 if interrupt::was_pressed() && !was_run_interrupted {
                     application.discarded_files.push(path);
@@ -82,7 +81,6 @@ impl KeptFiles {
                 }
             }
         }
-        run.names.judgement = Some(run.judgement().clone().of_applications(applications).into());
         terminal.note(&format!("saved {} in {}", counted_with_commas(count, "file"), self.folder.display()));
         result
     }

@@ -8,7 +8,7 @@
 use std::collections::BTreeSet;
 
 use litemap::LiteMap;
-use rcsim_observe::{Attribution, Explanation, Finding, FindingFacts, Place};
+use rcsim_observe::{Attribution, Explanation, Finding, FindingFacts, JudgedFinding, Place};
 use rcsim_protocol::{SharedSort, Slot, SlotSet};
 
 use crate::bugs::bug;
@@ -26,8 +26,8 @@ type FindingKey = (&'static str, Option<&'static str>, Vec<Place>, Option<String
 /// because a lasting one would fill the report.
 #[derive(Clone, Default)]
 pub(crate) struct Attributor {
-    findings: Vec<Finding>,
-    facts: Vec<FindingFacts>,
+    findings: Vec<JudgedFinding>,
+    /// All attributions in their order, also those of exemptions, which have no finding.
     attributions: Vec<Attribution>,
     reported: BTreeSet<FindingKey>,
     waiting: Vec<Waiting>,
@@ -81,12 +81,8 @@ impl Findings for Attributor {
 
 impl Attributor {
     /// The findings since the last call.
-    pub(crate) fn take_findings(&mut self) -> Vec<Finding> {
+    pub(crate) fn take_findings(&mut self) -> Vec<JudgedFinding> {
         std::mem::take(&mut self.findings)
-    }
-
-    pub(crate) fn facts(&self) -> &[FindingFacts] {
-        &self.facts
     }
 
     pub(crate) fn attributions(&self) -> &[Attribution] {
@@ -245,10 +241,10 @@ impl Attributor {
             let id = invariant.id.to_owned();
             let kind = invariant.kind;
             let finding = Finding { id, kind, at_ns, places, text, known_as, led_by };
-            let effect = Some(effect);
-            self.facts.push(FindingFacts { effect, slot, key, crash, ..FindingFacts::new(&finding, case) });
-            self.findings.push(finding);
-            self.attributions.extend(attribution);
+            let facts =
+                FindingFacts { case, effect: Some(effect), slot, key, crash, ..FindingFacts::default() };
+            self.attributions.extend(attribution.clone());
+            self.findings.push(JudgedFinding { finding, facts, attribution });
         }
     }
 

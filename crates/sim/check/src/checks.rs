@@ -11,8 +11,8 @@ use rcsim_observe::audit::Flaw;
 use rcsim_observe::binaries::Exchange;
 use rcsim_observe::impact::Refusals;
 use rcsim_observe::{
-    Attribution, BlindSpot, EventKind, Explanation, Fact, Finding, FindingFacts, Operation, Place,
-    Reconfiguration, Record, RecordedWrite, Redirection, Unjudged, WorldView,
+    Attribution, BlindSpot, EventKind, Explanation, Fact, JudgedFinding, Operation, Place, Reconfiguration,
+    Record, RecordedWrite, Redirection, Unjudged, WorldView,
 };
 
 use self::early_recovery::EarlyRecovery;
@@ -316,13 +316,8 @@ impl Checks {
     }
 
     /// The findings since the last call, in order of time.
-    pub fn take_findings(&mut self) -> Vec<Finding> {
+    pub fn take_findings(&mut self) -> Vec<JudgedFinding> {
         self.attributor.take_findings()
-    }
-
-    /// The facts of all findings so far, including those that were taken.
-    pub fn finding_facts(&self) -> &[FindingFacts] {
-        self.attributor.facts()
     }
 
     /// The causes of the findings that are known weaknesses, and the exemptions.

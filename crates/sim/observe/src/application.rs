@@ -2,7 +2,6 @@
 //!
 //! Each also counts as a client, after those of the scenario, so its lost writes and failed requests are among theirs.
 
-use crate::judgement::Judgement;
 use crate::record::Place;
 use crate::request::RequestLog;
 
@@ -154,27 +153,4 @@ pub struct Receipt {
     pub received_ns: u64,
     /// The reply, if the command was WAIT.
     pub replicas: Option<u32>,
-}
-
-impl Judgement {
-    /// The user's own programs and hosts, in the order of their first start.
-    pub fn applications(&self) -> &[Application] {
-        &self.applications
-    }
-
-    /// The application that has this number among the clients; `None` for a client of the scenario.
-    pub fn application(&self, client: u32) -> Option<&Application> {
-        self.applications.iter().find(|application| application.client == client)
-    }
-
-    /// Adds the applications.
-    #[must_use]
-    pub fn of_applications(self, applications: Vec<Application>) -> Judgement {
-        Judgement { applications, ..self }
-    }
-
-    /// Why more writes may be lost than [`Summary::losses`](crate::Summary::losses) lists; `None` if the list is complete.
-    pub fn why_losses_are_unknown(&self) -> Option<&str> {
-        self.impact.as_ref()?.why_losses_are_unknown.as_deref()
-    }
 }

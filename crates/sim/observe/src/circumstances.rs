@@ -4,7 +4,6 @@ use std::ops::Range;
 
 use rcsim_protocol::{Epoch, NodeIx, Slot};
 
-use crate::judgement::Judgement;
 use crate::record::Place;
 use crate::summary::{Names, Summary};
 
@@ -57,19 +56,13 @@ impl Circumstances {
 
     /// Those of a finished run.
     pub fn of(run: &Summary) -> &Circumstances {
-        &run.judgement().circumstances
+        &run.details().circumstances
     }
 
     /// Whether the node of an event has no cluster mode. Only the names of a finished run know that.
     pub fn is_standalone(node: NodeIx, names: &Names) -> bool {
-        let Some(judgement) = &names.judgement else { return false };
         let place = names.nodes.get(node.index()).and_then(|(_, place)| *place);
-        place.is_some_and(|place| judgement.circumstances.standalone_servers.contains(&place))
-    }
-
-    /// Adds them to the judgement of a run. That type is released and this one is not, so it has no public field.
-    pub fn attach_to(self, judgement: Judgement) -> Judgement {
-        Judgement { circumstances: self, ..judgement }
+        place.is_some_and(|place| names.details().circumstances.standalone_servers.contains(&place))
     }
 }
 

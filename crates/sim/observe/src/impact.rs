@@ -8,11 +8,9 @@ mod lost_keys;
 
 use std::hash::{Hash, Hasher};
 use std::ops::{AddAssign, Range};
-use std::sync::Arc;
 
 use rcsim_protocol::SlotSet;
 
-use crate::judgement::Judgement;
 use crate::record::Place;
 use crate::summary::Summary;
 pub use advice::{SlowerDisk, TrialCost, TrialOutage, TriedChange};
@@ -114,12 +112,7 @@ impl Impact {
             advice: None,
             judged_by_ns: None,
         };
-        run.judgement().impact.as_ref().unwrap_or(NONE)
-    }
-
-    /// Adds this to the judgement of a run. That type is released and this one is not, so it has no public field.
-    pub fn attach_to(self, judgement: Judgement) -> Judgement {
-        Judgement { impact: Some(self), ..judgement }
+        run.details().impact.as_ref().unwrap_or(NONE)
     }
 
     /// Adds the repairs that were tried to a finished run.
@@ -130,8 +123,9 @@ impl Impact {
     /// Adds the results of trials to a finished run.
     #[doc(hidden)]
     pub fn amend(run: &mut Summary, change: impl FnOnce(&mut Impact)) {
-        if let Some(judgement) = &mut run.names.judgement
-            && let Some(impact) = &mut Arc::make_mut(judgement).impact
+        // A summary that was built by hand has no impact, and must stay equal to its clones.
+        if run.details().impact.is_some()
+            && let Some(impact) = &mut run.details_mut().impact
         {
             change(impact);
         }

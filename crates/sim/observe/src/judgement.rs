@@ -1,12 +1,8 @@
 //! The invariants that a run did not judge, and the causes of the violations that do not count.
 
-use crate::application::Application;
 use crate::binaries::Unjudged;
-use crate::circumstances::Circumstances;
-use crate::finding::Finding;
-use crate::finding_facts::JudgedFacts;
-use crate::impact::Impact;
 use crate::record::{Place, Record};
+use crate::run_details::RunDetails;
 
 /// What the findings of a run leave unsaid. An invariant held if it has no finding and is not among `unjudged`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
@@ -18,17 +14,10 @@ pub struct Judgement {
     pub unjudged: Vec<Unjudged>,
     /// The causes of the findings that are known weaknesses, and the exemptions.
     pub attributions: Vec<Attribution>,
-    /// For each finding about a reply or a program, its text and the id of its timeline entry.
+    /// The table of [`Judgement::entry_of`], with the text of a finding and the id of its timeline entry.
     pub(crate) entries: Vec<(String, String)>,
-    /// What the run cost its users; see `Impact::of`.
-    pub(crate) impact: Option<Impact>,
-    /// See `Circumstances::of`.
-    pub(crate) circumstances: Circumstances,
-    /// See `JudgedFacts::of`.
-    pub(crate) facts: JudgedFacts,
-    pub(crate) applications: Vec<Application>,
-    /// See [`Judgement::has_confirmed_write`].
-    pub(crate) best_confirmation: Option<u32>,
+    /// The internal results of the run. Only the module `released` reads and writes this field and the previous one.
+    pub(crate) details: RunDetails,
 }
 
 impl Judgement {
@@ -37,11 +26,7 @@ impl Judgement {
         unjudged: Vec::new(),
         attributions: Vec::new(),
         entries: Vec::new(),
-        impact: None,
-        circumstances: Circumstances::NONE,
-        facts: JudgedFacts::NONE,
-        applications: Vec::new(),
-        best_confirmation: None,
+        details: RunDetails::NONE,
     };
 
     /// Combines its parts.
@@ -55,37 +40,9 @@ impl Judgement {
         Judgement { invariants, ..self }
     }
 
-    /// Adds, for each finding about a reply or a program, its text and the id of its timeline entry.
-    #[must_use]
-    pub fn of_entries(self, entries: Vec<(String, String)>) -> Judgement {
-        Judgement { entries, ..self }
-    }
-
-    /// Adds the largest number of replicas that WAIT has reported for a write; `None` if no write was acknowledged.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn with_best_confirmation(self, best_confirmation: Option<u32>) -> Judgement {
-        Judgement { best_confirmation, ..self }
-    }
-
-    /// Whether WAIT has returned at least `replicas` for a write of the run. With 0, any acknowledged write counts.
-    pub fn has_confirmed_write(&self, replicas: u32) -> bool {
-        self.best_confirmation.is_some_and(|best| best >= replicas)
-    }
-
-    /// The id of the timeline entry whose reply, output or exit status a finding is about; `None` for other findings.
-    pub fn entry_of(&self, finding: &Finding) -> Option<&str> {
-        self.entries.iter().find(|(text, _)| *text == finding.text).map(|(_, id)| id.as_str())
-    }
-
     /// The reason why this invariant was not judged; `None` if it was.
     pub fn why_unjudged(&self, id: &str) -> Option<&str> {
         self.unjudged.iter().find(|it| it.id == id).map(|it| it.reason.as_str())
-    }
-
-    /// The cause of a finding that a known weakness explains.
-    pub fn attribution_of(&self, finding: &Finding) -> Option<&Attribution> {
-        self.attributions.iter().find(|it| it.explains(finding))
     }
 
     /// The name and the attribution of each exemption that applied, once for each invariant.
@@ -161,11 +118,5 @@ impl Attribution {
         cause: Record,
     ) -> Attribution {
         Attribution { invariant, explanation, at_ns, places, cause, has_cause: true, count: 1 }
-    }
-
-    /// Whether this is the attribution of that finding.
-    pub fn explains(&self, finding: &Finding) -> bool {
-        finding.known_as.map(Explanation::Weakness) == Some(self.explanation)
-            && (self.invariant, self.at_ns, &self.places) == (&*finding.id, finding.at_ns, &finding.places)
     }
 }

@@ -18,9 +18,11 @@
 //! | [`aspect`] | the parts of a snapshot that can be shown as a table |
 //! | [`data`] | digests of a node's data |
 //! | [`finding`] | a violation, with the last events before it |
-//! | [`finding_facts`] | a finding's case, slot, key, entry and crash signature |
+//! | [`judged_finding`] | a finding with its facts and its cause, as rcsim passes it around |
 //! | [`audit`] | the checks of an audit, and what it has found |
-//! | [`summary`] | the results of a run |
+//! | [`summary`] | the released results of a run |
+//! | [`run_details`] | its internal results |
+//! | `released` | converts between the two |
 //! | [`changing_targets`] | the targets of each execution of a repeating entry |
 //! | [`binaries`] | the server binaries of a run, their crashes, and the checks that could not be judged |
 //! | [`history`] | the operations of clients, with their outcomes |
@@ -35,7 +37,8 @@
 //! | [`impact`] | what a run cost its users: time down, requests not served, and the share of each fault |
 //! | [`ending`] | the state of the cluster at the end of a run |
 //!
-//! Narration, invariants, coverage and explanations all read this one stream; nothing parses text.
+//! Narration, invariants, coverage and explanations all read one stream of typed events. Text is parsed only where a
+//! program has printed it: in [`program_failure`], and in the methods of [`summary::ProgramRun`].
 
 pub mod action_kind;
 pub mod application;
@@ -52,10 +55,10 @@ pub mod data;
 pub mod ending;
 pub mod event;
 pub mod finding;
-pub mod finding_facts;
 pub mod fsync;
 pub mod history;
 pub mod impact;
+pub mod judged_finding;
 pub mod judgement;
 pub mod key_write;
 pub mod loss;
@@ -66,7 +69,9 @@ pub mod reason;
 pub mod reconfiguration;
 pub mod record;
 pub mod redirection;
+mod released;
 pub mod request;
+pub mod run_details;
 pub mod snapshot;
 pub mod summary;
 pub mod wire;
@@ -83,12 +88,12 @@ pub use data::{DataDigest, DataPoint, StoredData, StoredEntryId, StoredGroup, St
 pub use ending::{Ending, NoService, Outage, Unreachable};
 pub use event::{Event, EventKind, MovedSlots, event_names};
 pub use finding::{Finding, FindingKind};
-pub use finding_facts::{FindingFacts, JudgedFacts, Shortfall};
 pub use fsync::{Fsync, FsyncCaller};
 pub use history::{
     CONSUMER_GROUP, FieldWrite, Operation, OperationKind, OperationOutcome, Part, StreamEntry,
 };
 pub use impact::Impact;
+pub use judged_finding::{ExpectationPosition, FindingFacts, JudgedFinding, Shortfall};
 pub use judgement::{Attribution, Explanation, InvariantOutcome, Judgement};
 pub use key_write::{KeyState, KeyWrite, MissingWrite, RecordedWrite};
 pub use loss::{Loss, LossCause};
@@ -98,6 +103,7 @@ pub use reconfiguration::Reconfiguration;
 pub use record::{Place, Record};
 pub use redirection::{Redirection, RedirectionKind};
 pub use request::{LoggedRequest, RequestEnd, RequestLog, RequestNotice, RequestSubject};
+pub use run_details::{InvariantGuide, RunDetails};
 pub use snapshot::{NodeState, WorldSnapshot};
 pub use summary::{Names, Summary, Verdict};
 pub use wire::{WireAction, WireConnection, WireEvent};

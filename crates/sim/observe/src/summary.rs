@@ -112,11 +112,6 @@ pub struct Summary {
 }
 
 impl Summary {
-    /// The invariants that were not judged, and the causes of the violations that do not count.
-    pub fn judgement(&self) -> &Judgement {
-        self.names.judgement.as_deref().unwrap_or(Judgement::EMPTY)
-    }
-
     /// The id and the outcome of each invariant, in the order of `rcsim list invariants`.
     pub fn invariant_outcomes(&self) -> Vec<(&'static str, InvariantOutcome)> {
         let judgement = self.judgement();
@@ -154,7 +149,7 @@ pub struct Names {
     /// The targets of repeating timeline entries.
     #[doc(hidden)]
     pub targets: ChangingTargets,
-    /// See [`Summary::judgement`]. The released `Summary` cannot get a field, but this part of it can.
+    /// The released `Summary` cannot get a field, but this part of it can. Only the module `released` uses it.
     #[doc(hidden)]
     pub judgement: Option<Arc<Judgement>>,
 }

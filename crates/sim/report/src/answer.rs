@@ -27,7 +27,7 @@ mod writes;
 
 use litemap::LiteMap;
 use rcsim_observe::impact::SLOW_REQUEST_NS;
-use rcsim_observe::{Impact, JudgedFacts, Place, Summary};
+use rcsim_observe::{Impact, Place, Summary};
 use rcsim_protocol::phrases::{agreeing, counted_with_commas, enumerated, with_commas};
 
 use crate::client_failures::commonest_reason;
@@ -275,7 +275,7 @@ fn stopped_nodes(run: &Summary) -> Vec<String> {
 /// The expectations that were not checked, as quoted sentences, by reason.
 fn unchecked_expectations(run: &Summary) -> LiteMap<&str, Vec<String>> {
     let mut groups: LiteMap<&str, Vec<String>> = LiteMap::new();
-    for expectation in &JudgedFacts::of(run).unchecked {
+    for expectation in &run.details().unchecked {
         groups.entry(&expectation.reason).or_default().push(format!("\"{}\"", expectation.title));
     }
     groups
@@ -333,9 +333,9 @@ mod tests {
             held: None,
             seen: String::new(),
         });
-        let unchecked =
+        run.details_mut().unchecked =
             vec![rcsim_observe::Unjudged::new("expect-1", "n1 is a replica", "a server had crashed")];
-        let run = example::with_facts(run, JudgedFacts { unchecked, ..JudgedFacts::default() });
+
         let line = "the expectation \"n1 is a replica\", because a server had crashed".to_owned();
         let row = not_judged(&run, false);
         assert!(row.lines.contains(&line), "{row:?}");

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use rcsim_observe::program_failure::without_colours;
 use rcsim_observe::summary::{Millis, ProgramRun};
 use rcsim_observe::{
-    ActionKind, Application, AwaitedAnswer, Event, Finding, Loss, PendingRequest, Record, Summary,
+    ActionKind, Application, AwaitedAnswer, Event, JudgedFinding, Loss, PendingRequest, Record, Summary,
 };
 use rcsim_protocol::phrases::{counted_with_commas, enumerated};
 use serde_json::{Value, json};
@@ -108,8 +108,8 @@ pub fn untested(run: &Summary) -> Option<String> {
 }
 
 /// The application whose program a finding is about.
-pub fn behind_finding<'a>(run: &'a Summary, finding: &Finding) -> Option<&'a Application> {
-    let id = run.judgement().entry_of(finding)?;
+pub fn behind_finding<'a>(run: &'a Summary, finding: &JudgedFinding) -> Option<&'a Application> {
+    let id = finding.facts.entry.as_deref()?;
     let entry = run.faults.iter().find(|it| it.id == id && it.action_kind() == Some(ActionKind::Exec))?;
     run.judgement().applications().iter().find(|application| entry.targets.contains(&application.name))
 }

@@ -1,7 +1,7 @@
 //! The server binaries of a run in reports: their releases and hashes, and their crashes.
 
 use rcsim_observe::summary::Millis;
-use rcsim_observe::{BinaryReport, Crash, Finding, FindingFacts, Names, Summary, Unjudged, UsedBinary};
+use rcsim_observe::{BinaryReport, Crash, JudgedFinding, Names, Unjudged, UsedBinary};
 use serde_json::{Value, json};
 
 use crate::narration::named;
@@ -31,13 +31,8 @@ pub fn lines(report: &BinaryReport, names: &Names) -> Vec<String> {
 }
 
 /// The server's own report on the crash behind a finding; empty for other findings.
-pub(crate) fn crash_lines(
-    run: &Summary,
-    report: &BinaryReport,
-    finding: &Finding,
-    has_details: bool,
-) -> Vec<String> {
-    let signature = FindingFacts::of(run, finding).and_then(|facts| facts.crash.as_ref());
+pub(crate) fn crash_lines(report: &BinaryReport, finding: &JudgedFinding, has_details: bool) -> Vec<String> {
+    let signature = finding.facts.crash.as_ref();
     let is_meant = |crash: &&Crash| {
         crash.at_ns == finding.at_ns
             && finding.places == [crash.place]
@@ -88,7 +83,7 @@ pub fn json(report: &BinaryReport, names: &Names) -> Value {
 
 #[cfg(test)]
 mod tests {
-    use rcsim_observe::{CrashReport, JudgedFacts, Place};
+    use rcsim_observe::{CrashReport, Place, Summary};
     use rcsim_protocol::Version;
 
     use super::*;
@@ -96,25 +91,22 @@ mod tests {
 
     /// A run in which n2 crashes with a control character in its report, and S14 cannot be judged.
     fn crashed_run() -> (Summary, BinaryReport) {
-        let mut run =
-            Summary { findings: example::summary().findings, ..example::with_unjudged("S14:hidden") };
+        let mut run = example::with_unjudged("S14:hidden");
         let mut crash = CrashReport::new("assertion 'a == 1' at db.c:42");
         crash.lines = vec!["==> db.c:42 \u{1b}[2J".to_owned()];
         crash.stack = vec!["dbDelete".to_owned(), "call".to_owned()];
-        run.findings.truncate(1);
-        let finding = &mut run.findings[0];
+        let mut finding = example::summary().findings.remove(0);
         (finding.id, finding.places) = ("S21".to_owned(), vec![Place(1)]);
-        let facts = FindingFacts {
-            crash: Some(crash.signature.clone()),
-            ..FindingFacts::new(finding, String::new())
-        };
+        let mut finding = JudgedFinding::without_facts(finding);
+        finding.facts.crash = Some(crash.signature.clone());
         let mut binary = UsedBinary::new("./server", "Valkey", "9.9.9", &"ab".repeat(32), Version::default());
         binary.places = vec![Place(0), Place(1)];
         let mut report = BinaryReport::default();
         report.binaries.push(binary);
         report.crashes.push(Crash::new(finding.at_ns, Place(1), crash));
         report.unjudged_invariants.push(Unjudged::new("S14", "name", "hidden"));
-        (example::with_facts(run, JudgedFacts { findings: vec![facts], ..JudgedFacts::default() }), report)
+        run.set_findings(vec![finding]);
+        (run, report)
     }
 
     #[test]
@@ -144,6 +136,6 @@ mod tests {
     #[test]
     fn crashes_are_similar_only_at_the_same_source_line() {
         let (run, _) = crashed_run();
-        assert_eq!(case_of(&run, &run.findings[0]), "N crashed: assertion 'a == 1' at db.c:42.");
+        assert_eq!(case_of(&run, &run.judged_findings()[0]), "N crashed: assertion 'a == 1' at db.c:42.");
     }
 }

@@ -303,7 +303,7 @@ mod tests {
         let one = example::summary();
         let mut other = example::summary();
         other.records.remove(9);
-        other.findings.clear();
+        other.set_findings(Vec::new());
         other.fingerprint = "ff".repeat(16);
         let common = common_events(&one, &other);
         assert_eq!(common, 9);
@@ -328,7 +328,7 @@ mod tests {
             Difference { runs, common, divergences: &[vote()], states: [None, None] }.human(false, &Plain)
         };
         assert!(told(&other).contains("none of this\n\nresults"), "{}", told(&other));
-        other.findings.clear();
+        other.set_findings(Vec::new());
         let expected =
             "first in this one\n  B  T+26.044s S3: n4 and n5 were both elected in epoch 7\n\nresults";
         assert!(told(&other).contains(expected), "{}", told(&other));

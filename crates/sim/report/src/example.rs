@@ -2,16 +2,16 @@
 
 use std::collections::BTreeMap;
 
-use rcsim_observe::finding_facts::Evidence;
 use rcsim_observe::impact::{
     DownCause, Downtime, FaultImpact, FaultOutcome, Impact, Latency, RequestInterval, Requests, ShardDowntime,
 };
 use rcsim_observe::reason::*;
+use rcsim_observe::run_details::Evidence;
 use rcsim_observe::summary::{
     Availability, ClientTotals, ExpectationResult, Failover, FaultLedger, Millis, Names, NodeSummary,
     ProgramEnd, ProgramRun, Said, Summary, Verdict,
 };
-use rcsim_observe::{Attribution, EventKind, Explanation, JudgedFacts, Judgement, Unjudged};
+use rcsim_observe::{Attribution, EventKind, Explanation, InvariantGuide, Judgement, RunDetails, Unjudged};
 use rcsim_observe::{
     ClientFailure, ClientFailureKind, Consistency, Content, Example, Measure, Object, Operation,
     OperationKind, OperationOutcome, Unchecked, Witness,
@@ -59,29 +59,21 @@ fn at(micros: u64, place: Option<u32>, event: Event) -> Record {
     Record { at_ns: micros * 1000, place: place.map(Place), event }
 }
 
-fn judged(unjudged: Vec<Unjudged>, attributions: Vec<Attribution>) -> Names {
+/// The run with this judgement, a small catalogue, and no further details.
+fn judged(mut run: Summary, unjudged: Vec<Unjudged>, attributions: Vec<Attribution>) -> Summary {
     let judgement = Judgement::new(unjudged, attributions).of_invariants(vec!["S1", "S3", "L1"]);
-    let invariants = vec![
-        ("S3", "two replicas were elected in one epoch", Evidence::Last(&[&[EventKind::Promoted]])),
-        ("L4", "no replica took over in time", Evidence::NoSuccessor),
+    let mut details = RunDetails::default();
+    details.catalogue = vec![
+        InvariantGuide {
+            id: "S3",
+            effect: "two replicas were elected in one epoch",
+            evidence: Evidence::Last(&[&[EventKind::Promoted]]),
+        },
+        InvariantGuide { id: "L4", effect: "no replica took over in time", evidence: Evidence::NoSuccessor },
     ];
-    let judgement = JudgedFacts { invariants, ..JudgedFacts::default() }.attach_to(judgement);
-    Names { judgement: Some(judgement.into()), ..names() }
-}
-
-/// The run with these facts, and its own invariants.
-pub(crate) fn with_facts(mut run: Summary, facts: JudgedFacts) -> Summary {
-    let facts = JudgedFacts { invariants: JudgedFacts::of(&run).invariants.clone(), ..facts };
-    let judgement = facts.attach_to(run.judgement().clone()).into();
-    run.names.judgement = Some(judgement);
-    run
-}
-
-/// The run with these figures.
-pub(crate) fn with_impact(mut run: Summary, impact: Impact) -> Summary {
-    let judgement = impact.attach_to(run.judgement().clone()).into();
-    run.names.judgement = Some(judgement);
-    run
+    let findings = std::mem::take(&mut run.findings);
+    run.set_judgement(judgement, details, Vec::new());
+    Summary { findings, ..run }.reconciled().into_owned()
 }
 
 /// What the crash of [`summary`] cost.
@@ -137,7 +129,7 @@ pub(crate) fn with_unjudged(list: &str) -> Summary {
         Err(_) => Unjudged::new(id, "name", reason),
     };
     let unjudged = entries.map(entry).collect();
-    Summary {
+    let run = Summary {
         verdict: Verdict::Passed,
         findings: Vec::new(),
         faults: Vec::new(),
@@ -146,9 +138,9 @@ pub(crate) fn with_unjudged(list: &str) -> Summary {
         nodes: Vec::new(),
         ending: Ending { has_served: true, ..Ending::default() },
         records: Vec::new(),
-        names: judged(unjudged, Vec::new()),
-        ..summary()
-    }
+        ..results()
+    };
+    judged(run, unjudged, Vec::new())
 }
 
 /// A failover from n1 to n4; places are numbered from 0.
@@ -230,10 +222,24 @@ fn consistency() -> Consistency {
 }
 
 pub(crate) fn summary() -> Summary {
-    with_impact(results(), impact())
+    let mut run = judged(results(), Vec::new(), attributions());
+    run.details_mut().impact = Some(impact());
+    run
 }
 
-fn results() -> Summary {
+fn attributions() -> Vec<Attribution> {
+    let attribution = |id, explanation, at_ns, places| {
+        Attribution::new(id, explanation, at_ns, places, records()[2].clone())
+    };
+    let weakness =
+        attribution("S3", Explanation::Weakness("EL-05"), 26_044_000_000, vec![Place(3), Place(4)]);
+    let mut exemption =
+        attribution("L4", Explanation::Exemption("silent-owner"), 40_000_000_000, vec![Place(0)]);
+    exemption.count = 3;
+    vec![weakness, exemption]
+}
+
+fn final_nodes() -> Vec<NodeSummary> {
     let master = |name: &str, role, epoch, slots| NodeSummary {
         name: name.to_owned(),
         role,
@@ -245,14 +251,20 @@ fn results() -> Summary {
         lag: None,
     };
     let slot = |number| Slot::new(number).expect("a slot");
+    vec![
+        master("n1", "down", 1, SlotSet::empty()),
+        NodeSummary {
+            master: Some("n4".to_owned()),
+            offset: Some(Offset(52_268)),
+            lag: Some(42),
+            ..master("n2", "replica", 7, SlotSet::empty())
+        },
+        master("n4", "master", 7, SlotSet::range(slot(0), slot(5460))),
+    ]
+}
+
+fn results() -> Summary {
     let records = records();
-    let attribution =
-        |id, explanation, at_ns, places| Attribution::new(id, explanation, at_ns, places, records[2].clone());
-    let weakness =
-        attribution("S3", Explanation::Weakness("EL-05"), 26_044_000_000, vec![Place(3), Place(4)]);
-    let mut exemption =
-        attribution("L4", Explanation::Exemption("silent-owner"), 40_000_000_000, vec![Place(0)]);
-    exemption.count = 3;
     Summary {
         scenario: "a master dies".to_owned(),
         seed: 7,
@@ -299,16 +311,7 @@ fn results() -> Summary {
         ending: ending(),
         consistency: Some(consistency()),
         failovers: vec![failover()],
-        nodes: vec![
-            master("n1", "down", 1, SlotSet::empty()),
-            NodeSummary {
-                master: Some("n4".to_owned()),
-                offset: Some(Offset(52_268)),
-                lag: Some(42),
-                ..master("n2", "replica", 7, SlotSet::empty())
-            },
-            master("n4", "master", 7, SlotSet::range(slot(0), slot(5460))),
-        ],
+        nodes: final_nodes(),
         expectations: vec![
             ExpectationResult {
                 text: "cluster-ok".to_owned(),
@@ -324,7 +327,7 @@ fn results() -> Summary {
         ],
         records,
         operations: Vec::new(),
-        names: judged(Vec::new(), vec![weakness, exemption]),
+        names: names(),
     }
 }
 

@@ -2,7 +2,7 @@
 
 use rcsim_observe::program_failure::ProgramFailure;
 use rcsim_observe::summary::ProgramRun;
-use rcsim_observe::{Finding, Summary, Verdict};
+use rcsim_observe::{JudgedFinding, Summary, Verdict};
 use rcsim_protocol::phrases::{counted, counted_with_commas};
 
 use crate::answer::{self, AnswerRow, TimeDown};
@@ -37,8 +37,8 @@ pub fn headline(run: &Summary) -> Option<String> {
 }
 
 /// The line with which a program has explained its error status, if the finding is about one.
-pub fn in_own_words(run: &Summary, finding: &Finding) -> Option<String> {
-    let program = run.programs.iter().find(|it| is_exit_of(run, finding, it))?;
+pub fn in_own_words(run: &Summary, finding: &JudgedFinding) -> Option<String> {
+    let program = run.programs.iter().find(|it| is_exit_of(finding, it))?;
     let line = format!("{} failed: {}", program.terminal, failures_of(run, program).first()?.line);
     Some(cut(&Secrets::of(run).masked(&line)))
 }
@@ -50,7 +50,7 @@ pub(crate) fn time_ns(run: &Summary) -> u64 {
 
 /// The failures in the output of a program whose error status is a finding.
 pub(crate) fn failures_of(run: &Summary, program: &ProgramRun) -> Vec<ProgramFailure> {
-    let has_failed = findings(run).any(|finding| is_exit_of(run, finding, program));
+    let has_failed = findings(run).any(|finding| is_exit_of(finding, program));
     if has_failed { ProgramFailure::all_in(&program.shown()) } else { Vec::new() }
 }
 
@@ -106,25 +106,25 @@ pub(crate) fn rows(run: &Summary) -> Vec<AnswerRow> {
     [cluster].into_iter().chain(crate::applications::rows(run)).collect()
 }
 
-fn findings(run: &Summary) -> impl Iterator<Item = &Finding> {
+fn findings(run: &Summary) -> impl Iterator<Item = &JudgedFinding> {
     let has_requests = run.judgement().applications().iter().any(|it| !it.requests.all().is_empty());
-    run.findings
+    run.judged_findings()
         .iter()
         .filter(move |it| it.id == ASSERTION_ID && has_requests || behind_finding(run, it).is_some())
 }
 
-fn is_exit_of(run: &Summary, finding: &Finding, program: &ProgramRun) -> bool {
-    run.judgement().entry_of(finding) == Some(&program.id)
+fn is_exit_of(finding: &JudgedFinding, program: &ProgramRun) -> bool {
+    finding.facts.entry.as_ref() == Some(&program.id)
         && program.ended.is_some_and(|end| end.status != 0 && end.at_ns == finding.at_ns)
 }
 
 /// A Rust test prints its own words in front of the report.
-fn own_words(run: &Summary, finding: &Finding, paint: &dyn Paint) -> Vec<String> {
+fn own_words(run: &Summary, finding: &JudgedFinding, paint: &dyn Paint) -> Vec<String> {
     let Some(application) = behind_finding(run, finding) else { return Vec::new() };
     let secrets = Secrets::of(run);
     let at = stamp(finding.at_ns, second_digits(run));
     let quote = |text: &str| in_line(&cut(&secrets.masked(text).replace('\t', " "))).into_owned();
-    let Some(program) = run.programs.iter().find(|it| is_exit_of(run, finding, it)) else {
+    let Some(program) = run.programs.iter().find(|it| is_exit_of(finding, it)) else {
         let what = format!("{} at {at}", crate::verdict::finding_in_words(run, finding));
         return vec![paint.paint(Style::Bad, &what), format!("  {}", secrets.masked(&finding.text))];
     };

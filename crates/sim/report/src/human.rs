@@ -6,7 +6,7 @@
 
 use rcsim_observe::circumstances::Circumstances;
 use rcsim_observe::summary::{ExpectationResult, FaultLedger, NodeSummary};
-use rcsim_observe::{BinaryReport, Event, Finding, FindingKind, Record, Summary};
+use rcsim_observe::{BinaryReport, Event, FindingKind, JudgedFinding, Record, Summary};
 
 use rcsim_protocol::Epoch;
 
@@ -199,10 +199,10 @@ impl RunReport<'_> {
         };
         let mut lines = vec![format!("{}{nodes}", self.paint.paint(Style::Bad, &head))];
         lines.push(format!("    {}", finding.text));
-        let crash = binaries::crash_lines(self.summary, &self.about.binaries, finding, self.has_details());
+        let crash = binaries::crash_lines(&self.about.binaries, finding, self.has_details());
         lines.extend(crash.into_iter().map(|line| format!("    {line}")));
         if self.has_details() {
-            let other = |other: &&Finding| format!("    {} {}", stamp(other.at_ns, digits), other.text);
+            let other = |other: &&JudgedFinding| format!("    {} {}", stamp(other.at_ns, digits), other.text);
             lines.extend(similar_findings.others.iter().map(other));
         } else if !similar_findings.others.is_empty() {
             lines.push(format!("    and {} more like this (-v shows them)", similar_findings.others.len()));

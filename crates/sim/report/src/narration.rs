@@ -8,7 +8,7 @@
 use std::collections::BTreeMap;
 
 use rcsim_observe::summary::FaultLedger;
-use rcsim_observe::{Event, Finding, Names, Place, Record, Summary};
+use rcsim_observe::{Event, JudgedFinding, Names, Place, Record, Summary};
 use rcsim_protocol::SharedSort;
 use rcsim_protocol::phrases::enumerated;
 
@@ -209,7 +209,7 @@ pub(crate) fn short_story(summary: &Summary) -> Vec<StoryLine> {
 }
 
 fn with_results(mut lines: Vec<StoryLine>, summary: &Summary) -> Vec<StoryLine> {
-    lines.extend(summary.findings.iter().map(|finding| finding_line(summary, finding)));
+    lines.extend(summary.judged_findings().iter().map(|finding| finding_line(summary, finding)));
     lines.shared_sort_by_key(|line| line.at_ns);
     lines.extend(last_line(summary));
     lines
@@ -228,7 +228,7 @@ fn last_line(summary: &Summary) -> Option<StoryLine> {
     Some(StoryLine { at_ns: end_ns, last_ns: end_ns, who: vec![WORLD.to_owned()], sentence, again: 0 })
 }
 
-pub(crate) fn finding_line(run: &Summary, finding: &Finding) -> StoryLine {
+pub(crate) fn finding_line(run: &Summary, finding: &JudgedFinding) -> StoryLine {
     let mut who: Vec<String> = match finding.places.is_empty() {
         true => vec![WORLD.to_owned()],
         false => finding.places.iter().map(|place| run.names.place(*place)).collect(),

@@ -42,9 +42,9 @@ fn finding_json(similar: &SimilarFindings<'_>, run: &Summary, binaries: &BinaryR
         "text": text,
         "known": finding.known_as,
         "cause": cause_line(run, finding),
-        "number": run.findings.iter().position(|other| std::ptr::eq(other, finding)),
+        "number": similar.first_index,
     });
-    let crash = binaries::crash_lines(run, binaries, finding, true);
+    let crash = binaries::crash_lines(binaries, finding, true);
     if !crash.is_empty() {
         object["crash"] = json!(crash);
     }
@@ -79,6 +79,7 @@ mod tests {
         let first = run.findings[0].clone();
         run.findings.insert(0, rcsim_observe::Finding { text: "another".to_owned(), ..first.clone() });
         run.findings.push(first);
+        let run = run.reconciled();
         let results = results(&run, &BinaryReport::default(), u64::MAX);
         let last = results["findings"].as_array().and_then(|findings| findings.last()).expect("findings");
         assert_eq!(last["number"], 1);

@@ -7,7 +7,7 @@
 
 use std::collections::BTreeMap;
 
-use rcsim_observe::{Finding, FindingFacts, Names, Place, Summary};
+use rcsim_observe::{JudgedFinding, Names, Place, Summary};
 use rcsim_protocol::SharedSort;
 
 const NAME: &str = "N";
@@ -17,8 +17,10 @@ const AROUND_CRASH: [&str; 2] = ["N crashed: ", "."];
 
 /// Similar findings, in order of time.
 pub(crate) struct SimilarFindings<'a> {
-    pub(crate) first: &'a Finding,
-    pub(crate) others: Vec<&'a Finding>,
+    pub(crate) first: &'a JudgedFinding,
+    /// The index of the first one among the findings of the run.
+    pub(crate) first_index: usize,
+    pub(crate) others: Vec<&'a JudgedFinding>,
 }
 
 impl SimilarFindings<'_> {
@@ -41,13 +43,13 @@ impl SimilarFindings<'_> {
 pub(crate) fn similar_findings(run: &Summary) -> Vec<SimilarFindings<'_>> {
     let mut groups: Vec<SimilarFindings<'_>> = Vec::new();
     let mut known: BTreeMap<_, usize> = BTreeMap::new();
-    for finding in &run.findings {
+    for (first_index, finding) in run.judged_findings().iter().enumerate() {
         let kind = (&finding.id, finding.known_as, case_of(run, finding));
         match known.get(&kind) {
             Some(index) => groups[*index].others.push(finding),
             None => {
                 known.insert(kind, groups.len());
-                groups.push(SimilarFindings { first: finding, others: Vec::new() });
+                groups.push(SimilarFindings { first: finding, first_index, others: Vec::new() });
             }
         }
     }
@@ -55,13 +57,11 @@ pub(crate) fn similar_findings(run: &Summary) -> Vec<SimilarFindings<'_>> {
 }
 
 /// The key by which a finding is grouped with others of its id, in one run and across runs.
-pub fn case_of(run: &Summary, finding: &Finding) -> String {
-    match FindingFacts::of(run, finding) {
+pub fn case_of(run: &Summary, finding: &JudgedFinding) -> String {
+    match &finding.facts.crash {
         // The signature of a crash has no details of the run, and its line number tells two assertions apart.
-        Some(FindingFacts { crash: Some(signature), .. }) => AROUND_CRASH.join(signature),
-        Some(facts) => masked(&facts.case, &run.names),
-        // A user's own finding has only its text.
-        None => masked(&finding.text, &run.names),
+        Some(signature) => AROUND_CRASH.join(signature),
+        None => masked(&finding.facts.case, &run.names),
     }
 }
 
@@ -165,7 +165,7 @@ fn closing_mark(text: &str, mark: &str) -> Option<usize> {
 
 #[cfg(test)]
 mod tests {
-    use rcsim_observe::JudgedFacts;
+    use rcsim_observe::Finding;
 
     use super::*;
 
@@ -221,9 +221,9 @@ mod tests {
             finding("Slot 9 belongs to n2.", &[1, 3], None),
             finding("Slot 9 belongs to n2.", &[1], Some("SL-04")),
         ];
-        let facts = findings.iter().map(|it| FindingFacts::new(it, it.text.clone())).collect();
-        run.findings = findings.into_iter().map(|it| Finding { text: String::new(), ..it }).collect();
-        let run = crate::example::with_facts(run, JudgedFacts { findings: facts, ..JudgedFacts::default() });
+        let mut findings = findings.map(JudgedFinding::without_facts);
+        findings.iter_mut().for_each(|judged| judged.finding.text.clear());
+        run.set_findings(findings.into());
         let groups = similar_findings(&run);
         let counts: Vec<usize> = groups.iter().map(SimilarFindings::count).collect();
         assert_eq!(counts, [2, 1, 1]);

@@ -4,7 +4,7 @@ use std::ops::RangeInclusive;
 
 use rcsim_observe::reason::Arrival;
 use rcsim_observe::summary::ProgramRun;
-use rcsim_observe::{ActionKind, Event, EventKind, Finding, Record, Summary};
+use rcsim_observe::{ActionKind, Event, EventKind, JudgedFinding, Record, Summary};
 use rcsim_protocol::SharedSort;
 
 use crate::fitted::{fitted, wrap};
@@ -111,9 +111,9 @@ impl LessonSection<'_> {
     }
 
     /// The findings in this part of the run.
-    fn findings(&self) -> impl Iterator<Item = &Finding> {
+    fn findings(&self) -> impl Iterator<Item = &JudgedFinding> {
         let span = self.span();
-        self.run.findings.iter().filter(move |finding| span.contains(&finding.at_ns))
+        self.run.judged_findings().iter().filter(move |finding| span.contains(&finding.at_ns))
     }
 
     fn span(&self) -> RangeInclusive<u64> {

@@ -1,6 +1,6 @@
 //! The invariants that a run did not judge, in words and as JSON.
 
-use rcsim_observe::{Impact, InvariantOutcome, JudgedFacts, Summary, Unjudged, Verdict};
+use rcsim_observe::{Impact, InvariantOutcome, Summary, Unjudged, Verdict};
 use rcsim_protocol::phrases::{agreeing, enumerated};
 use serde_json::{Value, json};
 
@@ -106,7 +106,7 @@ pub(crate) fn next_step(run: &Summary) -> Option<String> {
         return Some(format!("{STEP}: a copy of this run needed {}s in all", at_ns.div_ceil(1_000_000_000)));
     }
     // More time is of no use to a run that reached another limit.
-    let lacked_time = |it: &Unjudged| it.missing_ns.is_some() && !JudgedFacts::of(run).is_aborted;
+    let lacked_time = |it: &Unjudged| it.missing_ns.is_some() && !run.details().is_aborted;
     (run.verdict != Verdict::Unknown && unjudged.iter().any(lacked_time)).then(|| STEP.to_owned())
 }
 
@@ -167,7 +167,7 @@ mod tests {
     #[test]
     fn json_has_the_outcome_of_each_invariant() {
         let mut run = example::with_unjudged("S3:a L1:b");
-        run.findings = example::summary().findings;
+        run.set_findings(example::summary().judged_findings().to_vec());
         assert_eq!(
             outcomes_json(&run),
             json!([

@@ -355,7 +355,7 @@ mod tests {
     fn redis_is_not_said_to_allow_a_loss_that_it_must_prevent() {
         let mut run = example::summary();
         assert_eq!(lost_writes(&run).as_deref(), Some("1 acknowledged write was lost"), "after S3");
-        run.findings.clear();
+        run.set_findings(Vec::new());
         assert_eq!(
             lost_writes(&run).as_deref(),
             Some("1 acknowledged write was lost (Redis does not guarantee durability in this case)")

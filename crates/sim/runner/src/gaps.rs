@@ -3,20 +3,18 @@
 use rcsim_observe::{ActionKind, Summary};
 use rcsim_world::ServerError;
 
-use crate::expectations::REPLY_ID;
-
 /// The number of the program's last lines that the error quotes.
 const LINES_QUOTED: usize = 20;
 
 /// Fails if a program has missed an expectation while none has met a fault, and any has met a gap. The gap of one
 /// program, such as a web application, can make another one fail.
 pub(crate) fn check(run: &Summary) -> Result<(), ServerError> {
-    let applications = run.judgement().applications();
+    let applications = &run.details().applications;
     if applications.iter().all(|it| it.gaps.is_empty()) || applications.iter().any(|it| it.has_met_fault) {
         return Ok(());
     }
-    let failure = run.findings.iter().filter(|it| it.id == REPLY_ID).find_map(|finding| {
-        let id = run.judgement().entry_of(finding)?;
+    let failure = run.judged_findings().iter().find_map(|finding| {
+        let id = finding.facts.entry.as_deref()?;
         run.faults.iter().find(|it| it.id == id && it.action_kind() == Some(ActionKind::Exec))?;
         Some((finding, run.programs.iter().rfind(|program| program.id == id)?))
     });

@@ -7,7 +7,7 @@ use rcsim_observe::audit::Flaw;
 use rcsim_observe::binaries::Exchange;
 use rcsim_observe::impact::Refusals;
 use rcsim_observe::{
-    Attribution, Crash, Ending, Event, Explanation, Finding, JudgedFacts, Loss, Place, Receipt,
+    Attribution, Crash, Ending, Event, Explanation, Finding, JudgedFinding, Loss, Place, Receipt,
     Reconfiguration, Record, RecordedWrite, Redirection, Unjudged, WorldView,
 };
 use rcsim_protocol::SharedSort;
@@ -22,7 +22,9 @@ pub(crate) struct Judge {
     faults: ClusterFaults,
     ledger: WriteLedger,
     service: SlotService,
-    findings: Vec<Finding>,
+    findings: Vec<JudgedFinding>,
+    /// Their released parts, which `Simulation::findings` lends to users as one slice.
+    released_findings: Vec<Finding>,
     /// The number of operations that `checks` has seen.
     operations_checked: usize,
     crashes: Vec<Crash>,
@@ -44,6 +46,7 @@ impl Judge {
             ledger: WriteLedger::default(),
             service: SlotService::default(),
             findings: Vec::new(),
+            released_findings: Vec::new(),
             operations_checked: 0,
             crashes: Vec::new(),
             abort: None,
@@ -126,7 +129,10 @@ impl Judge {
 
     /// Adds the new findings of the checkers to [`Judge::findings`].
     pub(crate) fn collect_findings(&mut self) {
-        self.findings.append(&mut self.checks.take_findings());
+        for judged in self.checks.take_findings() {
+            self.released_findings.push(judged.finding.clone());
+            self.findings.push(judged);
+        }
     }
 
     /// Finds and counts the known cause of a flaw that an audit has just reported.
@@ -151,7 +157,7 @@ impl Judge {
 
     /// The findings so far, without lost writes.
     pub(crate) fn findings(&self) -> &[Finding] {
-        &self.findings
+        &self.released_findings
     }
 
     /// Updates which acknowledged writes are lost, and which no client can read.
@@ -176,13 +182,14 @@ impl Judge {
     }
 
     /// Ends the run: does the final checks and returns all findings, in order of time.
-    pub(crate) fn finish(&mut self, operations: &OperationLog, view: &dyn WorldView) -> Vec<Finding> {
+    pub(crate) fn finish(&mut self, operations: &OperationLog, view: &dyn WorldView) -> Vec<JudgedFinding> {
         self.check_new_operations(operations, view);
         self.checks.finish(view);
         self.count_losses(view);
         self.checks.refresh_blind_spots(view);
         self.checks.judge_losses(&self.ledger, view);
         self.collect_findings();
+        self.released_findings.clear();
         let mut findings = std::mem::take(&mut self.findings);
         findings.shared_sort_by_key(|finding| finding.at_ns);
         findings
@@ -204,18 +211,9 @@ impl Judge {
         self.checks.attributions()
     }
 
-    /// The facts for the reports, without those of expectations.
-    pub(crate) fn facts(&self) -> JudgedFacts {
-        JudgedFacts {
-            findings: self.checks.finding_facts().to_vec(),
-            invariants: rcsim_check::invariants()
-                .iter()
-                .chain(rcsim_check::EXPECTED_RESULTS)
-                .map(|it| (it.id, it.effect, it.evidence))
-                .collect(),
-            unchecked: Vec::new(),
-            is_aborted: self.abort.is_some(),
-        }
+    /// Whether a limit or the user has stopped the run before its end.
+    pub(crate) fn is_aborted(&self) -> bool {
+        self.abort.is_some()
     }
 
     /// The crashes of server binaries so far.

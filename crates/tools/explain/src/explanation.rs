@@ -20,7 +20,7 @@ mod text;
 mod worst;
 
 use rcsim_observe::summary::Millis;
-use rcsim_observe::{EventKind, Finding, Loss, Place, Record};
+use rcsim_observe::{EventKind, JudgedFinding, Loss, Place, Record};
 use rcsim_protocol::phrases::enumerated;
 use rcsim_report::brief::Topic;
 use rcsim_report::narration::narrate;
@@ -44,7 +44,7 @@ use worst::Incident;
 #[derive(Clone, Copy, Debug)]
 pub enum ExplanationRequest<'a> {
     /// How an invariant was violated.
-    Finding(&'a Finding),
+    Finding(&'a JudgedFinding),
     /// Why the event of the record at this index happened.
     Record(usize),
     /// The causes of lost acknowledged writes.
@@ -137,7 +137,7 @@ impl<'a> Explanation<'a> {
     pub fn of_missed(
         run: RecordedRun<'a>,
         reruns: &dyn Reruns,
-        finding: &Finding,
+        finding: &JudgedFinding,
         harm: ExpectedHarm<'_>,
     ) -> Option<Explanation<'a>> {
         let mut incident = match harm {
@@ -163,7 +163,7 @@ impl<'a> Explanation<'a> {
     pub fn of_worse_than(
         run: RecordedRun<'a>,
         reruns: &dyn Reruns,
-        finding: &Finding,
+        finding: &JudgedFinding,
     ) -> Option<Explanation<'a>> {
         let incidents = Some(Incident::all(run))
             .filter(|all| all.first().is_some_and(|it| it.outweighs(run, finding)))?;
@@ -179,13 +179,12 @@ impl<'a> Explanation<'a> {
     pub fn of_worst_finding(
         run: RecordedRun<'a>,
         reruns: &dyn Reruns,
-        finding: &Finding,
+        finding: &JudgedFinding,
         weakness: Option<&str>,
     ) -> Explanation<'a> {
         let shown = evidence::of(run, finding);
         let mut others = Incident::all(run);
-        let behind =
-            others.iter().position(|it| it.is_behind(run, finding)).map(|index| others.remove(index));
+        let behind = others.iter().position(|it| it.is_behind(finding)).map(|index| others.remove(index));
         let answer = Explanation::of_finding(run, finding, shown.remarks, &shown.records);
         let mut incident = Incident::of_finding(run, finding, behind);
         // The title describes the typical case, which need not be this one.
@@ -262,7 +261,7 @@ impl<'a> Explanation<'a> {
 
     fn of_finding(
         run: RecordedRun<'a>,
-        finding: &Finding,
+        finding: &JudgedFinding,
         remarks: Vec<String>,
         records: &[usize],
     ) -> Explanation<'a> {
@@ -480,7 +479,7 @@ mod tests {
     #[test]
     fn a_finding_is_told_from_the_fault_on() {
         let run = example::summary();
-        example::check("explanation.txt", &told(ExplanationRequest::Finding(&run.findings[0])));
+        example::check("explanation.txt", &told(ExplanationRequest::Finding(&run.judged_findings()[0])));
     }
 
     #[test]
@@ -488,8 +487,10 @@ mod tests {
         let mut run = example::summary();
         run.records.clear();
         run.names.judgement = None;
-        let finding = Finding { known_as: None, ..run.findings[0].clone() };
-        let answer = Explanation::of(&run, ExplanationRequest::Finding(&finding)).human(false, &Plain);
+        run.findings[0].known_as = None;
+        let run = run.reconciled();
+        let answer = Explanation::of(&*run, ExplanationRequest::Finding(&run.judged_findings()[0]))
+            .human(false, &Plain);
         assert!(answer.contains("cause unknown") && !answer.contains("steps"), "{answer}");
     }
 

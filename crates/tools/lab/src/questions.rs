@@ -67,7 +67,7 @@ pub(crate) fn answer(
 /// How a finding of the run came about.
 pub(crate) fn finding(finished: &FinishedRun, index: usize) -> Result<Value, String> {
     let run = &finished.summary;
-    let finding = run.findings.get(index).ok_or("there is no such finding")?;
+    let finding = run.judged_findings().get(index).ok_or("there is no such finding")?;
     Ok(to_json(&Explanation::of(finished.recorded(), ExplanationRequest::Finding(finding))))
 }
 

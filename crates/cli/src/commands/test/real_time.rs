@@ -8,7 +8,6 @@ use std::time::Duration;
 use rcsim_app_test::{Abilities, Backend, Ending, Extent, Observed};
 use rcsim_gateway::{Gateway, Pace};
 use rcsim_observe::Verdict;
-use rcsim_observe::circumstances::Circumstances;
 use rcsim_observe::summary::{ProgramEnd, ProgramRun, Said};
 use rcsim_processes::ChildProcess;
 use rcsim_report::escape::in_lines;
@@ -143,9 +142,7 @@ impl Venue for RealTime<'_> {
         let lost_writes = lost.into_iter().map(|it| (it.key, it.at.as_nanos())).collect();
         let mut summary = gateway.into_summary_of(run);
         // Reports mask their values.
-        let inherited_variables = self.arguments.program.variables.clone();
-        let circumstances = Circumstances { inherited_variables, ..Circumstances::of(&summary).clone() };
-        summary.names.judgement = Some(circumstances.attach_to(summary.judgement().clone()).into());
+        summary.details_mut().circumstances.inherited_variables.clone_from(&self.arguments.program.variables);
         Ok(Observed { scenario: scenario.clone(), summary, ending, lost_writes })
     }
 

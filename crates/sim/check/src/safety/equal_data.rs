@@ -308,7 +308,7 @@ mod tests {
         bench.event(0, mark(100, 2));
         let text = &bench.findings.iter().find(|finding| finding.id == "S14").expect("it is found").text;
         assert!(text.contains("has changed since T+02.580s without a replicated write"), "{text}");
-        assert!(is_unlocated(&bench.checks.finding_facts()[0].case), "{text}");
+        assert!(is_unlocated(&bench.findings[0].facts.case), "{text}");
     }
 
     #[test]

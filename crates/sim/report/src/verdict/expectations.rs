@@ -1,21 +1,17 @@
 //! Missed expectations as clauses of the verdict: what happened first, then what was expected.
 
-use rcsim_observe::{Finding, FindingFacts, FindingKind, JudgedFacts, Shortfall, Summary};
+use rcsim_observe::{FindingKind, JudgedFinding, Shortfall, Summary};
 use rcsim_protocol::SharedSort;
 use rcsim_protocol::phrases::agreeing;
 
 /// The findings that say how an expectation was missed, the gravest first.
-pub fn shortfalls(run: &Summary) -> Vec<(&Finding, &Shortfall)> {
-    let all_facts = &JudgedFacts::of(run).findings;
+pub fn shortfalls(run: &Summary) -> Vec<(&JudgedFinding, &Shortfall)> {
     let mut all = Vec::new();
-    for finding in run.findings.iter().filter(|finding| finding.kind == FindingKind::Expectation) {
-        let Some(facts) = FindingFacts::of(run, finding) else { continue };
-        let Some(shortfall) = &facts.shortfall else { continue };
-        let rank = all_facts.iter().position(|other| std::ptr::eq(other, facts));
-        all.push(((shortfall.is_open, rank), finding, shortfall));
+    for finding in run.judged_findings() {
+        all.extend(finding.facts.shortfall.as_ref().map(|shortfall| (finding, shortfall)));
     }
-    all.shared_sort_by_key(|(key, ..)| *key);
-    all.into_iter().map(|(_, finding, shortfall)| (finding, shortfall)).collect()
+    all.shared_sort_by_key(|(finding, shortfall)| (shortfall.is_open, finding.facts.rank));
+    all
 }
 
 /// The gravest miss in full, and the numbers of the others.
@@ -41,7 +37,9 @@ pub(super) fn clauses(run: &Summary) -> Vec<String> {
         }
     }
     // The assertion of a test is a finding without an entry among the expectations.
-    if clauses.is_empty() && run.findings.iter().any(|finding| finding.kind == FindingKind::Expectation) {
+    if clauses.is_empty()
+        && run.judged_findings().iter().any(|finding| finding.kind == FindingKind::Expectation)
+    {
         clauses.push("an expectation was not met".to_owned());
     }
     clauses

@@ -133,10 +133,8 @@ impl Progress {
             slot: flaw.and_then(|it| it.slot),
             key: flaw.and_then(|it| it.key.clone()),
             entry: Some(entry.id.clone()),
-            ..FindingFacts::new(
-                &missed.finding,
-                format!("audit {}", flaw.map_or("unfinished", |it| it.check.key())),
-            )
+            case: format!("audit {}", flaw.map_or("unfinished", |it| it.check.key())),
+            ..FindingFacts::default()
         };
         missed.describe(match flaw {
             Some(flaw) => {

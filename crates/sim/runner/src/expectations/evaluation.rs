@@ -1,6 +1,6 @@
 //! Evaluates one expectation at the end of the scenario's period.
 
-use rcsim_observe::Loss;
+use rcsim_observe::{ExpectationPosition, Loss};
 use rcsim_scenario::{Count, Expectation};
 
 use super::counts::{counted, lost, number_of, seen_often, share, shown, stale};
@@ -9,11 +9,13 @@ use super::{instant, order, readable, sentence, unobservable};
 use crate::clients::answered;
 
 impl TrackedExpectation {
-    pub(super) fn new(spec: &Expectation, label: String) -> TrackedExpectation {
+    /// `check` is the id of its entry, unless it is in the list `expect`.
+    pub(super) fn new(spec: &Expectation, check: Option<&str>, index: usize) -> TrackedExpectation {
         let events = spec.events().map(|(wanted, _)| wanted);
         TrackedExpectation {
             spec: spec.clone(),
-            label,
+            position: ExpectationPosition { check: check.map(str::to_owned), index },
+            label: format!("{}-{}", check.unwrap_or("expect"), index + 1),
             events,
             seen: 0,
             tally: Tally::default(),

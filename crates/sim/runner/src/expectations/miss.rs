@@ -1,7 +1,7 @@
 //! The ways in which an expectation can be missed, and the resulting verdict.
 
 use rcsim_observe::summary::Verdict;
-use rcsim_observe::{Finding, FindingFacts, FindingKind, Loss, Shortfall};
+use rcsim_observe::{Finding, FindingFacts, FindingKind, JudgedFinding, Loss, Shortfall};
 
 /// A missed expectation.
 #[derive(Debug)]
@@ -20,11 +20,24 @@ impl MissedExpectation {
         let text = format!("expected: {expected}; found: {seen}");
         let finding =
             Finding { id, kind, at_ns, places: Vec::new(), text, known_as: None, led_by: Vec::new() };
-        let facts = FindingFacts::new(&finding, format!("expected: {expected}; found: {seen}"));
+        let case = format!("expected: {expected}; found: {seen}");
+        let facts = FindingFacts { case, ..FindingFacts::default() };
         MissedExpectation { finding, facts, verdict: miss.verdict() }
     }
 
-    /// Adds what happened instead. It comes last, because other changes replace the facts.
+    /// The findings for all misses of a run, in the same order, each with its rank.
+    pub(crate) fn into_findings(all: Vec<MissedExpectation>) -> Vec<JudgedFinding> {
+        let count = all.len();
+        let mut findings = Vec::new();
+        for (index, MissedExpectation { finding, mut facts, verdict }) in all.into_iter().enumerate() {
+            // A missed deadline is less grave than the other misses.
+            facts.rank = if verdict == Verdict::Liveness { count + index } else { index };
+            findings.push(JudgedFinding { finding, facts, attribution: None });
+        }
+        findings
+    }
+
+    /// Adds what happened instead.
     pub(super) fn describe(&mut self, shortfall: Shortfall) {
         let is_open = self.verdict < Verdict::Liveness;
         self.facts.shortfall = Some(Shortfall { is_open, ..shortfall });
@@ -38,8 +51,7 @@ impl MissedExpectation {
         finding.at_ns = loss.noticed_ns;
         finding.places = loss.acknowledged_by.into_iter().chain([loss.owner]).collect();
         finding.text = format!("{}; cause of the first loss: {cause}", finding.text);
-        self.facts =
-            FindingFacts::new(finding, format!("{}; cause of the first loss: {cause}", self.facts.case));
+        self.facts.case = format!("{}; cause of the first loss: {cause}", self.facts.case);
     }
 }
 

@@ -44,7 +44,9 @@ mod unobservable;
 
 use rcsim_check::{BlindSpots, Dependence, OperationLog, WriteLedger, history, stale_reads};
 use rcsim_observe::summary::{ExpectationResult, FaultLedger};
-use rcsim_observe::{Application, Consistency, Finding, Record, Shortfall, Unjudged};
+use rcsim_observe::{
+    Application, Consistency, ExpectationPosition, JudgedFinding, Record, Shortfall, Unjudged,
+};
 use rcsim_scenario::{Action, ClientSpec, Edge, EventFilter, Expectation, Scenario, Span};
 use rcsim_world::{CommandResult, EntryEdge, World};
 
@@ -65,6 +67,8 @@ pub const REPLY_ID: &str = "expect-reply";
 #[derive(Clone, Debug)]
 struct TrackedExpectation {
     spec: Expectation,
+    position: ExpectationPosition,
+    /// Its name in reports, such as `expect-3`.
     label: String,
     /// The events that it counts, if any.
     events: Option<EventFilter>,
@@ -114,7 +118,7 @@ pub(crate) struct Expectations {
 impl Expectations {
     pub(crate) fn new(scenario: &Scenario) -> Expectations {
         let items = scenario.expect.iter().enumerate();
-        let items = items.map(|(index, spec)| TrackedExpectation::new(spec, format!("expect-{}", index + 1)));
+        let items = items.map(|(index, spec)| TrackedExpectation::new(spec, None, index));
         let replies = Vec::new();
         let audits = Audits::default();
         let sightings = Sightings::for_checks_of(scenario);
@@ -229,7 +233,7 @@ impl Expectations {
         let spec = &world.plan()[entry];
         let Some(expectations) = spec.checks() else { return };
         for (index, expectation) in expectations.iter().enumerate() {
-            let mut item = TrackedExpectation::new(expectation, format!("{}-{}", spec.id, index + 1));
+            let mut item = TrackedExpectation::new(expectation, Some(&spec.id), index);
             item.checked_ns = Some(now_ns);
             if spec.origin.is_drawn() {
                 item.dependence = drawn::dependence_of_check(expectation, world);
@@ -338,6 +342,7 @@ impl Expectations {
                         found.trace_to(&loss);
                     }
                     found.describe(shortfall::of(&item, &seen));
+                    found.facts.expectation = Some(item.position);
                     all.add_missed(text, seen, miss, found);
                 }
             }
@@ -456,7 +461,7 @@ pub(crate) struct ClientResults<'a> {
 pub(crate) struct RunEnd<'a> {
     pub(crate) world: &'a World,
     pub(crate) now_ns: u64,
-    pub(crate) findings: &'a [Finding],
+    pub(crate) findings: &'a [JudgedFinding],
     pub(crate) operations: &'a OperationLog,
     pub(crate) clients: &'a [ClientSpec],
     pub(crate) ledger: &'a WriteLedger,

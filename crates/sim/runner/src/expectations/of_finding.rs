@@ -1,30 +1,38 @@
 //! Finds the expectation that belongs to a finding.
 
-use rcsim_observe::Finding;
+use rcsim_observe::{ExpectationPosition, JudgedFinding};
 use rcsim_scenario::{Action, Entry, Expectation, Scenario};
 
 use super::miss::Miss;
 
 /// The expectation of the scenario to which a finding belongs. `None` if the finding is about an invariant, a reply
 /// or a program.
-pub fn expectation_of_finding<'a>(scenario: &'a Scenario, finding: &Finding) -> Option<&'a Expectation> {
-    find(scenario, &finding.id).map(|(_, expected)| expected)
+pub fn expectation_of_finding<'a>(
+    scenario: &'a Scenario,
+    finding: &JudgedFinding,
+) -> Option<&'a Expectation> {
+    let ExpectationPosition { check, index } = finding.facts.expectation.as_ref()?;
+    match check {
+        None => scenario.expect.get(*index),
+        Some(id) => checked_by(scenario.timeline.iter().find(|entry| entry.id == *id)?).get(*index),
+    }
 }
 
-/// The `check` entry to which the finding with this id belongs.
+/// The `check` entry to which the finding with this id belongs. This is for the results that sweeps and gates have
+/// stored, which have only the id of a finding.
 pub fn entry_of_check<'a>(scenario: &'a Scenario, finding: &str) -> Option<&'a Entry> {
-    find(scenario, finding)?.0
+    scenario.timeline.iter().find(|entry| {
+        let number = number_after(&entry.id, finding);
+        number.is_some_and(|number| (1..=checked_by(entry).len()).contains(&number))
+    })
 }
 
-fn find<'a>(scenario: &'a Scenario, finding: &str) -> Option<(Option<&'a Entry>, &'a Expectation)> {
-    let checked = scenario.timeline.iter().filter_map(|entry| match &entry.action {
-        Action::Check(expectations) => Some((Some(entry), expectations)),
-        _ => None,
-    });
-    [(None, &scenario.expect)].into_iter().chain(checked).find_map(|(entry, expectations)| {
-        let rest = finding.strip_prefix(entry.map_or("expect", |entry| &entry.id))?.strip_prefix('-')?;
-        let number: usize =
-            Miss::ALL.iter().find_map(|miss| rest.strip_suffix(miss.suffix())?.parse().ok())?;
-        Some((entry, expectations.get(number.checked_sub(1)?)?))
-    })
+/// The number in the id of a finding such as `check-1-2-late`, if that id begins with the id of this entry.
+fn number_after(entry: &str, finding: &str) -> Option<usize> {
+    let rest = finding.strip_prefix(entry)?.strip_prefix('-')?;
+    Miss::ALL.iter().find_map(|miss| rest.strip_suffix(miss.suffix())?.parse().ok())
+}
+
+fn checked_by(entry: &Entry) -> &[Expectation] {
+    if let Action::Check(expectations) = &entry.action { expectations } else { &[] }
 }

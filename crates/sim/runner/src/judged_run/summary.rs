@@ -2,20 +2,23 @@
 
 use std::mem::take;
 
-use rcsim_check::{Checks, OperationLog, Scope, history, invariants, stale_reads};
+use rcsim_check::{Checks, LostKeys, OperationLog, Scope, StaleRead, history, invariants, stale_reads};
 use rcsim_engine::Engine;
-use rcsim_observe::binaries::{BinaryReport, Unjudged};
+use rcsim_observe::binaries::BinaryReport;
 use rcsim_observe::circumstances::Circumstances;
-use rcsim_observe::summary::{Names, Summary, Verdict};
-use rcsim_observe::{ClientFailure, JudgedFacts, Judgement, Place, Record, WorldView};
+use rcsim_observe::summary::{FaultLedger, Summary, Verdict};
+use rcsim_observe::{
+    Application, ClientFailure, Consistency, Ending, InvariantGuide, JudgedFinding, Judgement, Loss,
+    Operation, Place, Record, RunDetails, WorldView,
+};
 use rcsim_protocol::SharedSort;
 use rcsim_scenario::{Expectation, Extension, PlannedAction, Scenario};
-use rcsim_world::World;
+use rcsim_world::{Tally, World};
 
 use super::{JudgedRun, final_views};
 use crate::applications;
 use crate::clients::{availability, totals};
-use crate::expectations::{ExpectationResults, Expectations, RunEnd};
+use crate::expectations::{ExpectationResults, Expectations, MissedExpectation, RunEnd};
 use crate::failovers::Failovers;
 use crate::impact::{ImpactMeter, Results};
 use crate::judge::Judge;
@@ -42,9 +45,8 @@ impl JudgedRun {
             records: take(&mut self.records),
             operations: take(&mut self.operations),
         };
-        let summary;
-        (summary, self.unjudged_expectations) =
-            collected.summarize(&self.engine, &self.options, &self.impact, &mut self.judge);
+        let summary = collected.summarize(&self.engine, &self.options, &self.impact, &mut self.judge);
+        self.unjudged_expectations.clone_from(&summary.details().unchecked);
         summary
     }
 
@@ -57,7 +59,7 @@ impl JudgedRun {
             records: self.records.clone(),
             operations: self.operations.clone(),
         };
-        collected.summarize(&self.engine, &self.options, &self.impact, &mut self.judge.clone()).0
+        collected.summarize(&self.engine, &self.options, &self.impact, &mut self.judge.clone())
     }
 }
 
@@ -71,17 +73,106 @@ struct Collected {
 }
 
 impl Collected {
-    /// Does the final checks. Returns the summary, and the expectations that could not be judged.
+    /// Does the final checks, and puts their results together.
     fn summarize(
         self,
         engine: &Engine<World>,
         options: &Options,
         meter: &ImpactMeter,
         judge: &mut Judge,
-    ) -> (Summary, Vec<Unjudged>) {
+    ) -> Summary {
         let Collected { expectations, client_failures, failovers, records, mut operations } = self;
         let now_ns = engine.now().0;
         let world = engine.world();
+        let mut end = FinalState::of(world, now_ns, options, &operations, judge);
+        let expected =
+            expectations.map(|expectations| end.judge_expectations(expectations, &operations, judge));
+        let verdict = end.verdict(expected.as_ref());
+        let ExpectationResults { results, missed, unjudged, .. } = expected.unwrap_or_default();
+        let mut findings = take(&mut end.findings);
+        findings.extend(MissedExpectation::into_findings(missed));
+        findings.shared_sort_by_key(|finding| finding.at_ns);
+
+        let client_failures = client_failures.unwrap_or_else(|| world.client_failures(now_ns));
+        let failovers = failovers.finish(world);
+        let measured = Results {
+            operations: &operations,
+            client_failures: &client_failures,
+            losses: &end.losses,
+            lost_keys: end.lost_keys.as_ref(),
+            failovers: &failovers,
+            applications: &end.tallies,
+        };
+        let mut details = RunDetails::default();
+        details.impact = Some(meter.measure(&measured, judge, world, now_ns));
+        details.circumstances = end.circumstances(&operations);
+        details.applications = end.applications;
+        details.unchecked = unjudged;
+        details.is_aborted = judge.is_aborted();
+        details.best_confirmation = judge.ledger().best_confirmation();
+        details.catalogue = catalogue();
+
+        let mut summary = Summary {
+            scenario: world.scenario().name.clone(),
+            seed: options.seed,
+            verdict,
+            fingerprint: engine.fingerprint().to_string(),
+            sim_ns: now_ns,
+            events: engine.handled(),
+            messages: world.message_count(),
+            findings: Vec::new(),
+            faults: end.faults,
+            coverage: world.coverage().clone(),
+            programs: world.programs().to_vec(),
+            clients: totals(&operations, &client_failures, &end.losses, &end.stale, &end.ending),
+            availability: availability(&world.names().clients, &operations, &client_failures),
+            client_failures,
+            losses: end.losses,
+            ending: end.ending,
+            consistency: end.consistency,
+            failovers,
+            nodes: world.node_summaries(),
+            expectations: results,
+            records,
+            operations: match options.operations {
+                true => take(operations.unpacked_mut()).into_iter().chain(end.unfinished).collect(),
+                false => Vec::new(),
+            },
+            names: world.names(),
+        };
+        summary.set_judgement(judgement(judge, world, now_ns), details, findings);
+        end.tallies.iter().for_each(|tally| applications::add_requests(tally, &mut summary));
+        summary
+    }
+}
+
+/// The results of the final checks, on which the expectations and the verdict rest.
+struct FinalState<'a> {
+    world: &'a World,
+    now_ns: u64,
+    options: &'a Options,
+    /// The violations of invariants.
+    findings: Vec<JudgedFinding>,
+    losses: Vec<Loss>,
+    lost_keys: Option<LostKeys>,
+    ending: Ending,
+    faults: Vec<FaultLedger>,
+    stale: Vec<StaleRead>,
+    /// The writes that were still in flight.
+    unfinished: Vec<Operation>,
+    consistency: Option<Consistency>,
+    tallies: Vec<Tally>,
+    applications: Vec<Application>,
+}
+
+impl<'a> FinalState<'a> {
+    fn of(
+        world: &'a World,
+        now_ns: u64,
+        options: &'a Options,
+        operations: &OperationLog,
+        judge: &mut Judge,
+    ) -> FinalState<'a> {
         world.assert_bookkeeping();
         let scenario = world.scenario();
         let view = world.at(now_ns);
@@ -89,134 +180,113 @@ impl Collected {
         for place in (0..view.place_count()).map(Place) {
             judge.check_refusals(place, view.refusals(place), &view);
         }
-        let mut findings = judge.finish(&operations, &view);
+        let findings = judge.finish(operations, &view);
         let lost_keys = judge.ledger_mut().lost_keys(&view);
         let losses = judge.losses();
         let ending = judge.ending(&view);
         let evictions = judge.ledger().evictions();
-        let client_failures = client_failures.unwrap_or_else(|| world.client_failures(now_ns));
         let mut faults = world.ledgers();
         faults.extend(scenario.nemesis.is_some().then(crate::nemesis::idle_ledger));
-        let stale = stale_reads(&operations, &losses, evictions);
+        let stale = stale_reads(operations, &losses, evictions);
         let unfinished = world.unfinished_operations(now_ns);
         let consistency = (options.history || expects_linearizability(scenario))
-            .then(|| history::judge(&operations, &unfinished, &stale, evictions, history::MAX_STEPS_PER_KEY));
-
+            .then(|| history::judge(operations, &unfinished, &stale, evictions, history::MAX_STEPS_PER_KEY));
         let tallies = world.applications().tallies(now_ns);
         let applications = applications::describe(world, &tallies, &faults, &losses);
-
-        let counting = findings.iter().filter(|finding| excuse(scenario, options, finding).is_none());
-        let mut verdict = verdict(counting, &faults);
-        let mut results = Vec::new();
-        let mut unjudged = Vec::new();
-        let mut missed = Vec::new();
-        if let Some(mut expectations) = expectations {
-            expectations.explain_misses(judge, world, now_ns);
-            let judged = expectations.finish(&RunEnd {
-                world,
-                now_ns,
-                findings: &findings,
-                operations: &operations,
-                clients: &scenario.clients,
-                ledger: judge.ledger(),
-                consistency: consistency.as_ref(),
-                faults: &faults,
-                applications: &applications,
-                blind_spots: judge.blind_spots(),
-                unjudged_invariants: &judge.unjudged_invariants(&view),
-            });
-            let is_inconclusive;
-            ExpectationResults { results, missed, unjudged, is_inconclusive } = judged;
-            // A run that was shortened on purpose may end before its cluster exists.
-            let is_void = options.until_ns.is_none() && is_void(&results, &ending, world.programs());
-            if is_void || is_inconclusive || applications::have_missed_faults(world, &applications) {
-                verdict = verdict.max(Verdict::Vacuous);
-            }
-            verdict = missed.iter().map(|missed| missed.verdict).fold(verdict, Verdict::max);
+        FinalState {
+            world,
+            now_ns,
+            options,
+            findings,
+            losses,
+            lost_keys,
+            ending,
+            faults,
+            stale,
+            unfinished,
+            consistency,
+            tallies,
+            applications,
         }
-        let mut facts = JudgedFacts { unchecked: unjudged.clone(), ..judge.facts() };
-        let mut entries = Vec::new();
-        let mut late = Vec::new();
-        for missed in missed {
-            entries.extend(missed.facts.entry.clone().map(|entry| (missed.finding.text.clone(), entry)));
-            // The verdict names the first miss among the facts, and a missed deadline is less grave than the others.
-            let list = if missed.verdict == Verdict::Liveness { &mut late } else { &mut facts.findings };
-            list.push(missed.facts);
-            findings.push(missed.finding);
-        }
-        facts.findings.append(&mut late);
-        findings.shared_sort_by_key(|finding| finding.at_ns);
+    }
 
-        let failovers = failovers.finish(world);
-        let measured = Results {
-            operations: &operations,
-            client_failures: &client_failures,
-            losses: &losses,
-            lost_keys: lost_keys.as_ref(),
-            failovers: &failovers,
-            applications: &tallies,
-        };
-        let impact = meter.measure(&measured, judge, world, now_ns);
-        let has_replies = !world.binaries().exchanges().is_empty();
-        let has_cluster = !scenario.cluster.is_absent();
-        let applicable = invariants()
-            .iter()
-            .filter(|it| has_replies || it.scope != Scope::BinaryReplies)
-            .filter(|it| has_cluster || Checks::needs_no_cluster(it));
-        let judgement = Judgement::new(judge.unjudged(&view), judge.attributions().to_vec())
-            .of_entries(entries)
-            .with_best_confirmation(judge.ledger().best_confirmation())
-            .of_applications(applications)
-            .of_invariants(applicable.map(|invariant| invariant.id).collect());
-        let values = (options.keep != Keep::Nothing).then(|| view.scenario_values());
-        let stale_series = match options.keep {
-            Keep::Nothing => Vec::new(),
-            _ => super::stale_series::of(&stale, &operations),
-        };
-        let judgement = Circumstances {
-            stale_series,
+    fn judge_expectations(
+        &self,
+        mut expectations: Expectations,
+        operations: &OperationLog,
+        judge: &mut Judge,
+    ) -> ExpectationResults {
+        let FinalState { world, now_ns, .. } = *self;
+        expectations.explain_misses(judge, world, now_ns);
+        expectations.finish(&RunEnd {
+            world,
+            now_ns,
+            findings: &self.findings,
+            operations,
+            clients: &world.scenario().clients,
+            ledger: judge.ledger(),
+            consistency: self.consistency.as_ref(),
+            faults: &self.faults,
+            applications: &self.applications,
+            blind_spots: judge.blind_spots(),
+            unjudged_invariants: &judge.unjudged_invariants(&world.at(now_ns)),
+        })
+    }
+
+    /// `expected` is `None` for a run that has no expectations to judge, because a test steers it.
+    fn verdict(&self, expected: Option<&ExpectationResults>) -> Verdict {
+        let FinalState { world, options, .. } = *self;
+        let findings = self.findings.iter().map(|judged| &judged.finding);
+        let counting = findings.filter(|finding| excuse(world.scenario(), options, finding).is_none());
+        let mut verdict = verdict(counting, &self.faults);
+        let Some(expected) = expected else { return verdict };
+        // A run that was shortened on purpose may end before its cluster exists.
+        let is_void =
+            options.until_ns.is_none() && is_void(&expected.results, &self.ending, world.programs());
+        if is_void || expected.is_inconclusive || applications::have_missed_faults(world, &self.applications)
+        {
+            verdict = verdict.max(Verdict::Vacuous);
+        }
+        expected.missed.iter().map(|missed| missed.verdict).fold(verdict, Verdict::max)
+    }
+
+    fn circumstances(&self, operations: &OperationLog) -> Circumstances {
+        let view = self.world.at(self.now_ns);
+        let has_records = self.options.keep != Keep::Nothing;
+        Circumstances {
+            values: has_records.then(|| view.scenario_values()),
+            stale_series: if has_records {
+                super::stale_series::of(&self.stale, operations)
+            } else {
+                Vec::new()
+            },
             blocks: view.blocks(),
             loads: view.loads(),
             link_backlogs: view.link_backlogs(),
-            differences: super::differences::touched(world, view, &faults),
-            values,
+            differences: super::differences::touched(self.world, view, &self.faults),
             bus_bytes: view.bus_byte_count(),
             current_epochs: final_views::current_epochs(&view),
-            listed_owners: final_views::listed_owners(&ending, &view),
-            ..circumstances_of_plan(world)
+            listed_owners: final_views::listed_owners(&self.ending, &view),
+            ..circumstances_of_plan(self.world)
         }
-        .attach_to(facts.attach_to(judgement));
-        let mut summary = Summary {
-            scenario: scenario.name.clone(),
-            seed: options.seed,
-            verdict,
-            fingerprint: engine.fingerprint().to_string(),
-            sim_ns: now_ns,
-            events: engine.handled(),
-            messages: world.message_count(),
-            faults,
-            coverage: world.coverage().clone(),
-            programs: world.programs().to_vec(),
-            clients: totals(&operations, &client_failures, &losses, &stale, &ending),
-            availability: availability(&world.names().clients, &operations, &client_failures),
-            client_failures,
-            losses,
-            ending,
-            consistency,
-            failovers,
-            nodes: world.node_summaries(),
-            expectations: results,
-            records,
-            operations: match options.operations {
-                true => take(operations.unpacked_mut()).into_iter().chain(unfinished).collect(),
-                false => Vec::new(),
-            },
-            names: Names { judgement: Some(impact.attach_to(judgement).into()), ..world.names() },
-            findings,
-        };
-        tallies.iter().for_each(|tally| applications::add_requests(tally, &mut summary));
-        (summary, unjudged)
     }
+}
+
+/// The invariants that apply to this run, and what its findings leave unsaid about them.
+fn judgement(judge: &Judge, world: &World, now_ns: u64) -> Judgement {
+    let has_replies = !world.binaries().exchanges().is_empty();
+    let has_cluster = !world.scenario().cluster.is_absent();
+    let applicable = invariants()
+        .iter()
+        .filter(|it| has_replies || it.scope != Scope::BinaryReplies)
+        .filter(|it| has_cluster || Checks::needs_no_cluster(it));
+    Judgement::new(judge.unjudged(&world.at(now_ns)), judge.attributions().to_vec())
+        .of_invariants(applicable.map(|invariant| invariant.id).collect())
+}
+
+fn catalogue() -> Vec<InvariantGuide> {
+    let all = invariants().iter().chain(rcsim_check::EXPECTED_RESULTS);
+    all.map(|it| InvariantGuide { id: it.id, effect: it.effect, evidence: it.evidence }).collect()
 }
 
 fn circumstances_of_plan(world: &World) -> Circumstances {

@@ -91,7 +91,7 @@ fn a_hang_in_a_cluster_that_stays_down_is_no_bug() {
         shards: Vec::new(),
     };
     let impact = rcsim_observe::impact::Impact { downtimes: vec![downtime], ..Default::default() };
-    run.summary.names.judgement = Some(impact.attach_to(run.summary.judgement().clone()).into());
+    run.summary.details_mut().impact = Some(impact);
     assert_eq!(rule_of(&case.judge(&run, &case.control_run(), Backend::Model)), "cluster-down");
 }
 

@@ -4,7 +4,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use rcsim_observe::impact::{Downtime, ShardDowntime};
-use rcsim_observe::{EventKind, Finding, FindingFacts, FindingKind, Impact, Loss, LossCause, Place, Summary};
+use rcsim_observe::{EventKind, FindingKind, Impact, JudgedFinding, Loss, LossCause, Place, Summary};
 use rcsim_protocol::SlotSet;
 use rcsim_protocol::phrases::counted_with_commas;
 use rcsim_report::brief::Topic;
@@ -80,12 +80,12 @@ pub(super) enum Measure {
 }
 
 impl Measure {
-    pub(super) fn of_finding(run: &Summary, finding: &Finding) -> Measure {
+    pub(super) fn of_finding(run: &Summary, finding: &JudgedFinding) -> Measure {
         if finding.kind != FindingKind::Expectation {
             return Measure::Violation(finding.id.clone(), finding.places.clone());
         }
         let missed = run.expectations.iter().filter(|it| it.held == Some(false));
-        let entry = FindingFacts::of(run, finding).and_then(|it| it.entry.clone());
+        let entry = finding.facts.entry.clone();
         Measure::Missed {
             id: finding.id.clone(),
             entry,
@@ -142,20 +142,18 @@ impl Measure {
             ),
             Measure::Violation(id, places) => {
                 let is_there =
-                    |it: &Finding| places.is_empty() || it.places.iter().any(|it| places.contains(it));
+                    |it: &JudgedFinding| places.is_empty() || it.places.iter().any(|it| places.contains(it));
                 seen(
-                    run.findings.iter().any(|it| it.id == *id && is_there(it)),
+                    run.judged_findings().iter().any(|it| it.id == *id && is_there(it)),
                     run.judgement().why_unjudged(id).is_none(),
                 )
             }
             Measure::Missed { id, entry, expectations } => {
-                let is_same = |it: &Finding| {
-                    it.id == *id && FindingFacts::of(run, it).is_none_or(|it| it.entry == *entry)
-                };
+                let is_same = |it: &JudgedFinding| it.id == *id && it.facts.entry == *entry;
                 let is_met = |text: &String| {
                     run.expectations.iter().any(|it| it.text == *text && it.held == Some(true))
                 };
-                seen(run.findings.iter().any(is_same), expectations.iter().all(is_met))
+                seen(run.judged_findings().iter().any(is_same), expectations.iter().all(is_met))
             }
         }
     }

@@ -23,7 +23,7 @@ mod takeover;
 
 use std::cmp::Reverse;
 
-use rcsim_observe::{EventKind, Finding, FindingFacts, FindingKind, Loss, Place};
+use rcsim_observe::{EventKind, FindingKind, JudgedFinding, Loss, Place};
 use rcsim_protocol::{Gather, SharedSort};
 use rcsim_report::attributions;
 use rcsim_report::brief::Topic;
@@ -183,7 +183,11 @@ impl Incident {
     }
 
     /// A finding as an incident. It has the causes of the incident that it is about, or else the event of its known weakness.
-    pub(super) fn of_finding(run: RecordedRun<'_>, finding: &Finding, behind: Option<Incident>) -> Incident {
+    pub(super) fn of_finding(
+        run: RecordedRun<'_>,
+        finding: &JudgedFinding,
+        behind: Option<Incident>,
+    ) -> Incident {
         let measure = Measure::of_finding(&run, finding);
         match behind {
             Some(it) => Incident {
@@ -193,7 +197,7 @@ impl Incident {
                 ..it
             },
             None => {
-                let event = run.judgement().attribution_of(finding).map(|it| {
+                let event = finding.attribution.as_ref().map(|it| {
                     Cause::new(
                         attributions::in_words(&run, &it.cause),
                         run.records.iter().position(|record| *record == it.cause),
@@ -229,12 +233,12 @@ impl Incident {
     }
 
     /// Whether a finding is about this incident.
-    pub(super) fn is_behind(&self, run: RecordedRun<'_>, finding: &Finding) -> bool {
+    pub(super) fn is_behind(&self, finding: &JudgedFinding) -> bool {
         if self.is_loss() {
             return finding.id == ABOUT_SUCCESSORS
                 && finding.places.iter().any(|it| self.places.contains(it));
         }
-        let slot = FindingFacts::of(&run, finding).and_then(|it| it.slot);
+        let slot = finding.facts.slot;
         let has_slot = matches!(&self.measure, Measure::Down { slots, .. } if slot.map_or(finding.places.is_empty(), |it| slots.contains(it)));
         ABOUT_INCIDENTS.contains(&finding.id.as_str())
             && !self.causes.is_empty()
@@ -245,11 +249,11 @@ impl Incident {
 
     /// Whether it is worse than a known weakness that does not fail the run. A weakness of liveness is a harm itself, and
     /// one at the nodes that lost writes may be the cause of the loss, unless the incident tells the same.
-    pub(super) fn outweighs(&self, run: RecordedRun<'_>, weakness: &Finding) -> bool {
+    pub(super) fn outweighs(&self, run: RecordedRun<'_>, weakness: &JudgedFinding) -> bool {
         let is_related = self.is_loss() && weakness.places.iter().any(|place| self.places.contains(place));
         weakness.kind == FindingKind::Safety
             && self.severity >= Severity::Interruption
-            && (!is_related || self.is_behind(run, weakness))
+            && (!is_related || self.is_behind(weakness))
     }
 
     pub(super) fn is_of_writes(&self) -> bool {

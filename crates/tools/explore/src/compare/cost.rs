@@ -343,7 +343,7 @@ fn problems(run: &Summary, plan: &Scenario, options: &Options) -> BTreeSet<Strin
         .iter()
         .filter(|it| it.held == Some(false))
         .map(|it| format!("{MISSES} \"{}\"", it.text));
-    let counting = run.findings.iter().filter(|finding| excuse(plan, options, finding).is_none());
+    let counting = run.judged_findings().iter().filter(|finding| excuse(plan, options, finding).is_none());
     let found = counting.filter_map(|finding| match finding.kind {
         FindingKind::Expectation if applications::behind_finding(run, finding).is_some() => None,
         FindingKind::Expectation => (finding.id == REPLY_ID).then(|| "gets an unexpected reply".to_owned()),

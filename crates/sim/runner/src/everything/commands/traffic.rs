@@ -1,7 +1,7 @@
 //! Adds the bursts of commands to a timeline: throughout the run, right after its other entries, and at events.
 
 use rcsim_scenario::{
-    Action, Argument, Awaited, Origin, PlannedEntry, ReplyPattern, Scenario, Session, Span, When,
+    Action, Argument, Awaited, Entry, Origin, PlannedEntry, ReplyPattern, Scenario, Session, Span, When,
 };
 
 use super::arguments::Writer;
