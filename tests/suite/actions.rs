@@ -119,7 +119,7 @@ fn an_entry_keeps_its_origin_and_its_options_under_any_name() {
 #[test]
 fn the_decoded_entries_of_a_scenario_encode_to_the_same_scenario() {
     let original = scenario(
-        r#"{ "at": "100ms", "crash": "n1", "part": "child" },
+        r#"{ "at": "100ms", "crash": "n1", "child": true },
         { "at": "200ms", "stop": "n2", "for": "100ms", "origin": "nemesis" },
         { "at": "300ms", "rollout": ["n3", "n4"], "address": "reused", "settings": { "appendonly": "yes" } },
         { "at": "400ms", "session": { "node": "n1", "name": "a", "commands": ["MULTI"] } },

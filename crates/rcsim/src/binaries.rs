@@ -128,7 +128,7 @@ impl Servers {
     /// The path of the binary, if [`Servers::all`] was the only choice.
     fn only_path(&self) -> Option<&str> {
         let is_for_all = self.records.iter().all(|record| record.nodes.is_none());
-        self.option_values.first().filter(|_| is_for_all).map(String::as_str)
+        if is_for_all { self.option_values.first().map(String::as_str) } else { None }
     }
 }
 

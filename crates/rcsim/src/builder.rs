@@ -63,7 +63,7 @@ impl Builder {
         self
     }
 
-    /// Switches off a rule of the protocol in all nodes, which then differ from Redis 7.0.15. May be called
+    /// Switches off a rule of the protocol in all nodes, which then differ from real servers. May be called
     /// repeatedly.
     pub fn without(mut self, rule: Rule) -> Builder {
         self.scenario.cluster.without.insert(rule);

@@ -11,7 +11,7 @@ use crate::Simulation;
 /// [`Simulation::into_summary`] returns a summary whose `judgement` names them.
 #[derive(Clone, Debug)]
 pub struct Outcome {
-    /// The verdict, from the findings and from the ledgers of the faults. Findings that the real 7.0.15 shows as well
+    /// The verdict, from the findings and from the ledgers of the faults. Known weaknesses of real servers
     /// ([`Finding::known_as`]) do not count.
     pub verdict: Verdict,
     /// Violations of invariants, in order of time.

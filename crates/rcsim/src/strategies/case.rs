@@ -45,8 +45,8 @@ impl fmt::Debug for Case {
     }
 }
 
-/// Runs a case and judges it by the invariants and by its own expectations. Findings that the real 7.0.15 shows as
-/// well do not count. The clients stop at the scenario's `until`, but the run continues until recovery has been judged.
+/// Runs a case and judges it by the invariants and by its own expectations. Known weaknesses of real servers
+/// do not count. The clients stop at the scenario's `until`, but the run continues until recovery has been judged.
 ///
 /// When a test in `proptest!` has passed, it prints the [`Coverage`](super::Coverage) of these runs.
 ///

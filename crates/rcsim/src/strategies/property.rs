@@ -52,7 +52,7 @@ enum Problem {
 }
 
 /// The run of one case.
-struct Trial {
+struct CaseRun {
     case: Case,
     summary: Summary,
     violation: Option<Violation>,
@@ -157,7 +157,7 @@ impl Property {
         Property { strategy: strategy.boxed(), ..self }
     }
 
-    fn try_case(&self, case: Case) -> Trial {
+    fn try_case(&self, case: Case) -> CaseRun {
         let scenario = case.scenario_to_hold();
         let options = Options::seeded(case.seed);
         let mut invariants = self.invariants.clone();
@@ -166,10 +166,10 @@ impl Property {
             violation = violation.take().or_else(|| invariants.first_violation(world));
             violation.is_none()
         });
-        Trial { case, summary, violation }
+        CaseRun { case, summary, violation }
     }
 
-    fn shrink(&self, mut smallest: Trial, tree: &mut dyn ValueTree<Value = Case>) -> Trial {
+    fn shrink(&self, mut smallest: CaseRun, tree: &mut dyn ValueTree<Value = Case>) -> CaseRun {
         let mut has_candidate = tree.simplify();
         while has_candidate {
             let trial = self.try_case(tree.current());
@@ -184,13 +184,13 @@ impl Property {
     }
 }
 
-impl Trial {
+impl CaseRun {
     fn has_failed(&self) -> bool {
         self.violation.is_some() || self.summary.verdict != Verdict::Passed
     }
 
     /// A smaller case that fails another check would hide the failure that was found.
-    fn fails_like(&self, other: &Trial) -> bool {
+    fn fails_like(&self, other: &CaseRun) -> bool {
         match (&self.violation, &other.violation) {
             (Some(mine), Some(theirs)) => mine.invariant == theirs.invariant,
             (None, None) => self.summary.verdict == other.summary.verdict,
@@ -199,7 +199,7 @@ impl Trial {
     }
 
     fn into_error(self) -> PropertyError {
-        let Trial { case, summary, violation } = self;
+        let CaseRun { case, summary, violation } = self;
         let message = violation.map(|violation| violation.message);
         let failure = Failure::new(message, summary, &case.scenario_to_hold(), UsedServers::default());
         PropertyError(Problem::Failed { case: Box::new(case), failure: Box::new(failure) })

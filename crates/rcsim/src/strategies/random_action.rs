@@ -244,11 +244,11 @@ impl Fault {
             Fault { kind: self.simplest_kind, nodes: self.nodes[..1].to_vec(), ..self.clone() },
             Fault { parameters: [0; PARAMETERS], ..self.clone() },
         ];
-        for index in (0..self.nodes.len()).filter(|_| self.nodes.len() > 1) {
-            all.push(Fault {
-                nodes: [&self.nodes[..index], &self.nodes[index + 1..]].concat(),
-                ..self.clone()
-            });
+        if self.nodes.len() > 1 {
+            for index in 0..self.nodes.len() {
+                let nodes = [&self.nodes[..index], &self.nodes[index + 1..]].concat();
+                all.push(Fault { nodes, ..self.clone() });
+            }
         }
         let below = |ms: u64, least: u64| {
             [least, ms / 2_000 * 1_000, ms / 1_000 * 1_000, ms / 100 * 100].map(|it| it.max(least))

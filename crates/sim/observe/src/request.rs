@@ -214,7 +214,8 @@ impl RequestLog {
     pub fn begin(
         &mut self,
         subject: RequestSubject,
-        (connection, node): (u32, Option<Place>),
+        connection: u32,
+        node: Option<Place>,
         sent_ns: u64,
         limit: usize,
     ) -> &mut LoggedRequest {
@@ -274,7 +275,7 @@ impl LoggedRequest {
     }
 
     /// Sets [`LoggedRequest::resend`], unless that command is not an earlier one.
-    pub fn set_resend(&mut self, (number, resend): (u64, Resend)) {
+    pub fn set_resend(&mut self, number: u64, resend: Resend) {
         if let Ok(distance @ 1..) = u32::try_from(self.number.saturating_sub(number)) {
             (self.resend, self.resend_distance) = (Some(resend), distance);
         }

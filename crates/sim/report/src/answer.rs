@@ -178,7 +178,8 @@ fn requests(run: &Summary) -> AnswerRow {
                 .with(worst_client(run))
         }
     };
-    let slow = impact.slowest_ns().filter(|_| impact.slow_requests > 0).map(|slowest_ns| {
+    let slowest_ns = if impact.slow_requests > 0 { impact.slowest_ns() } else { None };
+    let slow = slowest_ns.map(|slowest_ns| {
         let count = counted_with_commas(impact.slow_requests, "served request");
         let limit = length(SLOW_REQUEST_NS);
         format!("{count} took over {limit}, up to {}", rounded(slowest_ns))
@@ -319,7 +320,8 @@ mod tests {
         let why = || Some("n1 is hidden".to_owned());
         let impact =
             Impact { why_downtime_is_unknown: why(), why_losses_are_unknown: why(), ..Impact::default() };
-        let run = example::with_impact(example::with_unjudged(""), impact);
+        let mut run = example::with_unjudged("");
+        run.details_mut().impact = Some(impact);
         let text = lines(&rows(&run, false), usize::MAX, &Plain);
         assert_eq!(text[0], "  down        not measured, because n1 is hidden");
         assert!(text.contains(&"  lost        not measured, because n1 is hidden".to_owned()), "{text:#?}");

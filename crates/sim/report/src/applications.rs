@@ -195,7 +195,8 @@ pub fn output(run: &Summary, application: &Application, is_whole: bool) -> Vec<(
         for said in &program.output {
             for piece in said.text.split_inclusive('\n') {
                 let text = piece.trim_end_matches(['\r', '\n']);
-                match lines.last_mut().filter(|_| is_line_open) {
+                let open_line = if is_line_open { lines.last_mut() } else { None };
+                match open_line {
                     Some(_) if text.trim().is_empty() && piece.ends_with('\n') => {}
                     // A test runner begins a line before a test, and adds the result afterwards.
                     Some((at_ns, line)) => (*at_ns, *line) = (said.at_ns, std::mem::take(line) + text),

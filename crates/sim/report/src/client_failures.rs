@@ -49,7 +49,8 @@ fn groups(failures: &[ClientFailure], grouping: Grouping) -> Vec<FailureGroup<'_
     let mut groups: Vec<FailureGroup<'_>> = Vec::new();
     let mut newest: BTreeMap<(Option<Place>, &Arc<str>), usize> = BTreeMap::new();
     for failure in failures {
-        let likeness = (failure.node.filter(|_| grouping == Grouping::ByTimeAndNode), &failure.why);
+        let node = if grouping == Grouping::ByTimeAndNode { failure.node } else { None };
+        let likeness = (node, &failure.why);
         let is_near = |group: &FailureGroup<'_>| failure.first_ns <= group.last_ns + BREAK_NS;
         let known = newest.get(&likeness).copied();
         let index = known.filter(|index| grouping == Grouping::Always || is_near(&groups[*index]));

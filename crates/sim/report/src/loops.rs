@@ -66,7 +66,8 @@ impl Loop {
             let Some(place) = record.place else { continue };
             // A refused replica retries a hundred times a second, too often to search the records for its master each time.
             let is_refusal = matches!(record.event, Event::SyncAborted { why: ReplicationDown::Refused, .. });
-            let repeated = refused.remove(&place).filter(|_| is_refusal);
+            let previous = refused.remove(&place);
+            let repeated = if is_refusal { previous } else { None };
             let Some(setback) = repeated.or_else(|| Setback::of(run, index)) else { continue };
             if is_refusal {
                 refused.insert(place, setback);

@@ -230,8 +230,8 @@ impl ShownRequest<'_> {
     /// The name of its command in upper case, and its first key.
     pub(crate) fn name_and_key(self) -> Option<(String, Option<String>)> {
         let words = words::command_words(self.logged.command()?, &self.of.secrets);
-        let key =
-            words.get(self.logged.key_words.trailing_zeros() as usize).filter(|_| self.logged.key_words != 0);
+        let key_words = self.logged.key_words;
+        let key = if key_words == 0 { None } else { words.get(key_words.trailing_zeros() as usize) };
         Some((words.first()?.to_ascii_uppercase(), key.cloned()))
     }
 

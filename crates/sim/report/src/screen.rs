@@ -43,9 +43,9 @@ fn fit_line(line: &str, width: usize) -> String {
     };
     let (end, room) = CONTINUED.map_or(("", usize::MAX), |end| (end, width));
     let command = filled(&arguments, [margin, margin + 2], end, room);
-    match words(description.trim_start(), false).filter(|_| gap.is_some()) {
-        Some(words) => format!("{command}\n{}", filled(&words, [margin + 4; 2], "", width)),
-        None => command,
+    match words(description.trim_start(), false) {
+        Some(words) if gap.is_some() => format!("{command}\n{}", filled(&words, [margin + 4; 2], "", width)),
+        _ => command,
     }
 }
 

@@ -19,7 +19,7 @@ mod requests;
 mod service_log;
 
 use rcsim_check::{LostKeys, SlotService};
-use rcsim_observe::impact::{Evictions, Impact, KeyCount, Refusals, Requests};
+use rcsim_observe::impact::{Evictions, Impact, KeyCount, OpenSlot, Refusals, Requests};
 use rcsim_observe::summary::Failover;
 use rcsim_observe::{ClientFailure, Event, EventKind, Fact, Loss, Observable, Place, Record, WorldView};
 use rcsim_protocol::{NodeFlags, Slot, SlotSet};
@@ -137,16 +137,17 @@ impl ImpactMeter {
     /// The cost of the run up to `end_ns`, which is the present time.
     pub(crate) fn measure(&self, results: &Results<'_>, judge: &Judge, world: &World, end_ns: u64) -> Impact {
         let view = world.at(end_ns);
-        let obstacle = |needs: &[Observable]| match view.has_real_members() {
-            true => Some("real servers are members of the cluster".to_owned()),
-            false => judge.blind_spots().obstacle(needs, None, &view),
-        };
-        let why_downtime_is_unknown =
-            obstacle(&[Fact::ClusterState, Fact::NodeTable, Fact::Refusals].map(Observable::Fact));
-        let downtimes = |refusal: fn(Refusals) -> _| {
+
+        let why_downtime_is_unknown = obstacle(
+            &[Fact::ClusterState, Fact::NodeTable, Fact::Refusals].map(Observable::Fact),
+            judge,
+            &view,
+        );
+        let find_downtimes = |refusal: fn(Refusals) -> _| {
             why_downtime_is_unknown.is_none().then(|| downtime::find(&self.service, view, refusal, end_ns))
         };
-        let (downtimes, write_downtimes) = (downtimes(|it| it.read), downtimes(|it| it.write));
+        let downtimes = find_downtimes(|it| it.read);
+        let write_downtimes = find_downtimes(|it| it.write);
         let clients_end_ns = self.clients_stopped_ns.unwrap_or(end_ns);
         let overdue = world.at(clients_end_ns).overdue_requests();
         let Scenario { clients, .. } = world.scenario();
@@ -158,12 +159,9 @@ impl ImpactMeter {
             self.healed_ns.unwrap_or(u64::MAX),
         );
         let mut requests_by_client = requests.by_client();
-        let mut total = Requests::default();
         requests_by_client.extend(results.applications.iter().map(Tally::requests));
-        requests_by_client.iter().for_each(|requests| total += *requests);
         let open_slots = open_slots(&view);
-        let half_moved = open_slots.iter().map(|open| SlotSet::range(open.slot, open.slot));
-        let shards: Vec<SlotSet> = half_moved.chain(self.service.offers().map(|(_, slots)| slots)).collect();
+        let shards = self.slot_groups(&open_slots);
         let (interval_ns, intervals) = match clients.is_empty() {
             true => (0, Vec::new()),
             false => requests.intervals(clients_end_ns),
@@ -171,9 +169,7 @@ impl ImpactMeter {
         let ended =
             write_downtimes.iter().flatten().filter(|it| it.has_ended && it.until_ns < clients_end_ns);
         let recovered_ns = ended.map(|it| it.until_ns).max().unwrap_or(0);
-        let has_writes = |data: &DataSpec| {
-            data.shards.iter().map(|it| it.writes).chain([data.writes]).flatten().any(|rate| rate.0 > 0)
-        };
+
         Impact {
             faults: self.faults.divide(
                 &Costs::new(downtimes.as_deref(), write_downtimes.as_deref(), &requests, results),
@@ -182,14 +178,10 @@ impl ImpactMeter {
             downtimes: downtimes.unwrap_or_default(),
             write_downtimes: write_downtimes.unwrap_or_default(),
             why_downtime_is_unknown,
-            why_losses_are_unknown: obstacle(&[
-                Observable::Fact(Fact::Keys),
-                Observable::Event(EventKind::KeyEvicted),
-            ])
-            .or_else(|| judge.ledger().why_application_losses_are_unknown().map(str::to_owned)),
+            why_losses_are_unknown: why_losses_are_unknown(judge, &view),
             healed_ns: self.healed_ns,
             healed_faults: self.healed_faults.clone(),
-            requests: total,
+            requests: total(&requests_by_client),
             requests_by_client,
             slow_requests: requests.slow_count(),
             interval_ns,
@@ -209,12 +201,40 @@ impl ImpactMeter {
             has_background_writes: world.scenario().data().is_some_and(has_writes),
             has_client_writes: judge.ledger().has_client_writes(),
             competing_elections: self.elections.largest(),
-            slower_disk: None,
-            repairs: None,
-            advice: None,
-            judged_by_ns: None,
+            // Further runs fill in the rest.
+            ..Impact::default()
         }
     }
+
+    /// The slots that fail or recover together: each half-moved slot, and those of each shard.
+    fn slot_groups(&self, open_slots: &[OpenSlot]) -> Vec<SlotSet> {
+        let half_moved = open_slots.iter().map(|open| SlotSet::range(open.slot, open.slot));
+        half_moved.chain(self.service.offers().map(|(_, slots)| slots)).collect()
+    }
+}
+
+fn total(all: &[Requests]) -> Requests {
+    let mut total = Requests::default();
+    all.iter().for_each(|requests| total += *requests);
+    total
+}
+
+/// Why the run cannot show all of these facts and events; `None` if it can.
+fn obstacle(needs: &[Observable], judge: &Judge, view: &dyn WorldView) -> Option<String> {
+    if view.has_real_members() {
+        return Some("real servers are members of the cluster".to_owned());
+    }
+    judge.blind_spots().obstacle(needs, None, view)
+}
+
+fn why_losses_are_unknown(judge: &Judge, view: &dyn WorldView) -> Option<String> {
+    obstacle(&[Observable::Fact(Fact::Keys), Observable::Event(EventKind::KeyEvicted)], judge, view)
+        .or_else(|| judge.ledger().why_application_losses_are_unknown().map(str::to_owned))
+}
+
+/// Whether any shard of a data set gets writes in the background.
+fn has_writes(data: &DataSpec) -> bool {
+    data.shards.iter().map(|it| it.writes).chain([data.writes]).flatten().any(|rate| rate.0 > 0)
 }
 
 #[cfg(test)]

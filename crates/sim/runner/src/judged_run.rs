@@ -244,7 +244,8 @@ impl JudgedRun {
 
     /// The next deadline of an invariant that the run must wait for, in virtual ns.
     pub(crate) fn invariant_deadline_ns(&self) -> Option<u64> {
-        self.judge.next_deadline_ns().filter(|_| !self.judge.has_recovered())
+        let deadline_ns = self.judge.next_deadline_ns()?;
+        (!self.judge.has_recovered()).then_some(deadline_ns)
     }
 
     /// Whether all timeline entries have ended, and no expectation waits for its time limit.

@@ -91,7 +91,7 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Scenario {
     let from =
         if scenario.runs_programs() { pick_first_start(&nemesis, scenario, &streams) } else { nemesis.from };
     let mut entries =
-        plan_faults(&Nemesis { from, ..nemesis.clone() }, generator, (&allowed, max_victims), &streams);
+        plan_faults(&Nemesis { from, ..nemesis.clone() }, generator, &allowed, max_victims, &streams);
     if let Some(zones) = &zones {
         entries.iter_mut().for_each(|entry| replace_zones_by_nodes(&mut entry.action, zones));
     }
@@ -202,22 +202,25 @@ struct ActiveFault {
 fn plan_faults(
     nemesis: &Nemesis,
     generator: FaultGenerator<'_>,
-    (allowed, max_victims): (&[usize], usize),
+    allowed: &[usize],
+    max_victims: usize,
     streams: &Streams,
 ) -> Vec<Entry> {
     let mut entries = Vec::new();
+    let (shortest_gap, longest_gap) = nemesis.gap;
+    let (shortest, longest) = nemesis.length;
     let mut active = Vec::<ActiveFault>::new();
     let mut start_ns = nemesis.from.as_nanos();
     for number in 1_usize.. {
         let mut stream = streams.stream("nemesis", &[&number.to_string()]);
         if number > 1 {
-            start_ns = start_ns.saturating_add(pick_duration_ns(nemesis.gap, &mut stream));
+            start_ns = start_ns.saturating_add(pick_duration_ns(shortest_gap, longest_gap, &mut stream));
         }
         let left_ns = nemesis.to.as_nanos().saturating_sub(start_ns);
         if left_ns <= SHORTEST_FAULT_NS {
             break;
         }
-        let length_ns = pick_duration_ns(nemesis.length, &mut stream).min(left_ns);
+        let length_ns = pick_duration_ns(shortest, longest, &mut stream).min(left_ns);
         // Rounded to whole microseconds, so that the scenario is easy to read.
         let at_ns = start_ns / 1_000 * 1_000;
         let length_ns = length_ns / 1_000 * 1_000;
@@ -238,7 +241,7 @@ fn plan_faults(
     entries
 }
 
-fn pick_duration_ns((shortest, longest): (Span, Span), stream: &mut Stream) -> u64 {
+fn pick_duration_ns(shortest: Span, longest: Span, stream: &mut Stream) -> u64 {
     stream.between(shortest.as_nanos(), longest.as_nanos()).max(SHORTEST_FAULT_NS)
 }
 

@@ -11,7 +11,7 @@ pub enum Keep {
     All,
 }
 
-/// How to treat findings that the real Redis 7.0.15 shows as well.
+/// How to treat findings that real servers show as well.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum KnownWeaknesses {
     /// They are reported but do not count.

@@ -80,7 +80,7 @@ pub(crate) fn find(
         if to_beat == (0, 0) || plan.first().is_some_and(|kind| kind.step_for(run).is_none()) || !go_on() {
             continue;
         }
-        let mut trial = fork().map(|fork| Trial::new(fork, go_on));
+        let mut trial = fork().map(|fork| RepairAttempt::new(fork, go_on));
         let repair = trial.as_mut().and_then(|trial| trial.carry_out(plan, before));
         is_complete &= trial.is_some_and(|trial| trial.can_continue());
         repairs
@@ -97,21 +97,21 @@ fn knows_lost_writes(impact: &Impact) -> bool {
 }
 
 /// One plan on one fork.
-struct Trial<'a> {
+struct RepairAttempt<'a> {
     run: JudgedRun,
     node_timeout_ns: u64,
     last_event: u64,
     go_on: &'a dyn Fn() -> bool,
 }
 
-impl<'a> Trial<'a> {
-    fn new(mut run: JudgedRun, go_on: &'a dyn Fn() -> bool) -> Trial<'a> {
+impl<'a> RepairAttempt<'a> {
+    fn new(mut run: JudgedRun, go_on: &'a dyn Fn() -> bool) -> RepairAttempt<'a> {
         run.hand_to_operator();
         let view = run.world().at(run.now_ns());
         let events = run.engine().handled();
         let nodes = (0..view.place_count()).filter_map(|place| view.node(Place(place)));
         let timeouts_ms = nodes.map(|node| node.settings().cluster_node_timeout);
-        Trial {
+        RepairAttempt {
             node_timeout_ns: timeouts_ms
                 .max()
                 .map_or(SYNC_NS, |ms| ms.unsigned_abs().saturating_mul(1_000_000)),

@@ -11,7 +11,7 @@ use crate::options::{KnownWeaknesses, Options};
 pub enum Excuse {
     /// The scenario expects or allows it.
     Scenario,
-    /// The real 7.0.15 shows it as well, and the options allow that.
+    /// A real server shows it as well, and the options allow that.
     KnownWeakness,
 }
 

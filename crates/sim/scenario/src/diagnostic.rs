@@ -328,9 +328,12 @@ impl Diagnostics {
     /// in the source, for example escaped, the result is the whole value.
     pub fn place_in(&self, whole: TextRange, text: &str, part: Range<usize>) -> TextRange {
         let sought = &text[part.clone()];
+        if sought.is_empty() {
+            return whole;
+        }
         let earlier = text[..part.start].matches(sought).count();
         let written = self.sources[whole.source].text.get(whole.range()).unwrap_or_default();
-        let found = written.match_indices(sought).nth(earlier).filter(|_| !sought.is_empty());
+        let found = written.match_indices(sought).nth(earlier);
         found.map_or(whole, |(at, _)| {
             let start = whole.start + at;
             TextRange { start, end: start + sought.len(), ..whole }

@@ -35,7 +35,8 @@ const SLIPS: [(&str, RangeInclusive<u64>); 13] = [
 /// Warns if this text is a slip for the setting. A unit shows that the value is meant. Only the node timeout is doubted even
 /// then, because an imported redis.conf arrives with units, and no cluster stays up with such a value.
 pub(crate) fn check(directive: &Directive, text: &str, node: &TreeNode, diagnostics: &mut Diagnostics) {
-    let with_unit = text.parse().ok().map(Span::as_millis).filter(|_| directive.name == NODE_TIMEOUT);
+    let with_unit =
+        if directive.name == NODE_TIMEOUT { text.parse().ok().map(Span::as_millis) } else { None };
     let Some(number) = text.parse::<u64>().ok().or(with_unit) else { return };
     if !SLIPS.iter().any(|(name, numbers)| *name == directive.name && numbers.contains(&number)) {
         return;

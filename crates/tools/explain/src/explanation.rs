@@ -165,8 +165,8 @@ impl<'a> Explanation<'a> {
         reruns: &dyn Reruns,
         finding: &JudgedFinding,
     ) -> Option<Explanation<'a>> {
-        let incidents = Some(Incident::all(run))
-            .filter(|all| all.first().is_some_and(|it| it.outweighs(run, finding)))?;
+        let incidents =
+            Some(Incident::all(run)).filter(|all| all.first().is_some_and(|it| it.outweighs(finding)))?;
         let mut answer = Explanation::of_first_incident(run, reruns, &incidents)?;
         let id = &finding.id;
         let what = finding_in_words(run.summary, finding);
@@ -368,7 +368,8 @@ impl<'a> Explanation<'a> {
             }
             None => "the steps below led to that".to_owned(),
         };
-        let caveat = missing_steps(run).filter(|_| refusal::is_candidacy(name)).into_iter().collect();
+        let caveat =
+            if refusal::is_candidacy(name) { Vec::from_iter(missing_steps(run)) } else { Vec::new() };
         let remarks = [caveat, obstacles.reasons(), vec![how_far]].concat();
         let title = match (name, place.map(|place| run.names.place(place))) {
             ("promoted", Some(node)) => format!("why {node} was not promoted"),

@@ -51,7 +51,7 @@ pub(super) fn lost(run: &Summary) -> AnswerRow {
     }
     if !impact.data_losses.is_empty() {
         let total = format!("{} of the data set", keys_in_words(impact.lost_data()));
-        let writes = row.lines.into_iter().filter(|_| row.style != Style::Good);
+        let writes = if row.style == Style::Good { Vec::new() } else { row.lines };
         row = AnswerRow::new("lost", Style::Down, total).with(data_losses(run)).with(writes);
     } else if impact.has_data_set && has_no_count {
         let evicted = if impact.evictions.is_some() { ", apart from evicted ones" } else { "" };

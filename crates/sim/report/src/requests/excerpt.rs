@@ -73,9 +73,11 @@ pub(super) fn fault_starts(run: &Summary) -> impl Iterator<Item = (u64, u32)> {
 fn contents<'a>(requests: &'a RunRequests<'a>, has_output: bool) -> Vec<(u64, Content<'a>)> {
     let run = requests.run;
     let mut all = Vec::from_iter(fault_starts(run).map(|(at_ns, number)| (at_ns, Content::Fault(number))));
-    for application in run.judgement().applications().iter().filter(|_| has_output) {
-        let lines = output(run, application, false).into_iter();
-        all.extend(lines.map(|(at_ns, text)| (at_ns, Content::Printed(&application.name, text))));
+    if has_output {
+        for application in &run.details().applications {
+            let lines = output(run, application, false).into_iter();
+            all.extend(lines.map(|(at_ns, text)| (at_ns, Content::Printed(&application.name, text))));
+        }
     }
     let mut sent = requests.all();
     if !sent.iter().all(|it| it.is_handshake()) {
@@ -101,7 +103,8 @@ fn folded<'a>(contents: Vec<(u64, Content<'a>)>, worst: Option<ShownRequest<'_>>
                 new
             }
             (Content::Request(it), _) if it.trouble().is_some() => {
-                let name = it.logged.command().filter(|_| !it.is_handshake()).map(|command| command.name());
+                let command = if it.is_handshake() { None } else { it.logged.command() };
+                let name = command.map(|command| command.name());
                 let code = match it.logged.received() {
                     Some(Reply::Error(text)) => text.split(' ').next(),
                     _ => None,

@@ -66,6 +66,20 @@ pub(super) fn election(event: &Event, names: &Names) -> Sentence {
             let why = format!("it got {} ({needed} needed)", counted_with_commas((*votes).into(), "vote"));
             say(Up, Story, "wins", format!("the election in epoch {epoch}"), why)
         }
+        Event::Promoted { .. }
+        | Event::Reconfigured { .. }
+        | Event::RoleSeen { .. }
+        | Event::MigrationDeclined { .. } => role_change(event, names),
+        _ => manual_failover(event, names),
+    }
+}
+
+/// A node takes another role or master, sees that of another node, or keeps its master.
+fn role_change(event: &Event, names: &Names) -> Sentence {
+    use Interest::{Detail, Story};
+    use Symbol::{Down, Rest, Up};
+    let n = |node: &NodeIx| names.node(*node);
+    match event {
         Event::Promoted { cause, old_master, epoch, slots } => {
             let from = old_master.as_ref().map(|master| format!(" from {}", n(master))).unwrap_or_default();
             let taken = if *slots == 0 {
@@ -89,6 +103,20 @@ pub(super) fn election(event: &Event, names: &Names) -> Sentence {
             };
             say(Rest, Detail, "sees", format!("that {} is now {role}", n(node)), "")
         }
+        Event::MigrationDeclined { orphan, why } => {
+            let to = orphan.as_ref().map(|orphan| format!(" to {}", n(orphan))).unwrap_or_default();
+            say(Rest, Detail, "declines", format!("to migrate{to}"), reason_text::no_migration(*why))
+        }
+        elsewhere => unreachable!("{} has another topic", elsewhere.name()),
+    }
+}
+
+/// A step of CLUSTER FAILOVER.
+fn manual_failover(event: &Event, names: &Names) -> Sentence {
+    use Interest::{Detail, Story};
+    use Symbol::{Down, Rest, Up};
+    let n = |node: &NodeIx| names.node(*node);
+    match event {
         Event::ManualFailoverRequested { kind } => {
             let by_operator = "an operator asks it to take over";
             let (command, why) = match kind {
@@ -121,10 +149,6 @@ pub(super) fn election(event: &Event, names: &Names) -> Sentence {
         Event::ManualFailoverTimedOut => say(Down, Story, "aborts", "the manual failover", "it timed out"),
         Event::ManualFailoverEnded => {
             say(Rest, Story, "ends", "the manual failover", "paused clients continue")
-        }
-        Event::MigrationDeclined { orphan, why } => {
-            let to = orphan.as_ref().map(|orphan| format!(" to {}", n(orphan))).unwrap_or_default();
-            say(Rest, Detail, "declines", format!("to migrate{to}"), reason_text::no_migration(*why))
         }
         elsewhere => unreachable!("{} has another topic", elsewhere.name()),
     }

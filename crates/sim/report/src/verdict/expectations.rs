@@ -7,7 +7,7 @@ use rcsim_protocol::phrases::agreeing;
 /// The findings that say how an expectation was missed, the gravest first.
 pub fn shortfalls(run: &Summary) -> Vec<(&JudgedFinding, &Shortfall)> {
     let mut all = Vec::new();
-    for finding in run.judged_findings() {
+    for finding in run.judged_findings().iter().filter(|it| it.kind == FindingKind::Expectation) {
         all.extend(finding.facts.shortfall.as_ref().map(|shortfall| (finding, shortfall)));
     }
     all.shared_sort_by_key(|(finding, shortfall)| (shortfall.is_open, finding.facts.rank));

@@ -40,7 +40,8 @@ pub(super) fn of(run: &Summary) -> Vec<IdleFault> {
     let mut idle = Vec::new();
     let mut stalled = Vec::new();
     for (number, fault) in (0..).zip(&run.faults).filter(|(_, fault)| fault.must_fire && !fault.fired()) {
-        match rollout_of(run, fault).filter(|_| fault.started_ns.is_empty()) {
+        let stalled_rollout = if fault.started_ns.is_empty() { rollout_of(run, fault) } else { None };
+        match stalled_rollout {
             Some(rollout) if stalled.contains(&rollout) => {}
             Some(rollout) => {
                 stalled.push(rollout);
@@ -134,7 +135,8 @@ fn exit_since(run: &Summary, node: &String, since_ns: u64) -> Option<String> {
             _ => {}
         }
     }
-    why.filter(|_| process_at(run, place, run.records.len()) == Process::Down)
+    let why = why?;
+    (process_at(run, place, run.records.len()) == Process::Down).then_some(why)
 }
 
 /// The clause for the verdict.
@@ -179,7 +181,8 @@ fn diagnose(run: &Summary, number: u32, fault: &FaultLedger) -> (String, &'stati
     let is_start = |event: &Event| *event == Event::FaultStarted { fault: number };
     let start = run.records.iter().position(|record| is_start(&record.event));
     let plain = |cause: &str, remedy| (cause.to_owned(), remedy);
-    let Some(kind) = fault.action_kind().filter(|_| !fault.started_ns.is_empty()) else {
+    let started_kind = if fault.started_ns.is_empty() { None } else { fault.action_kind() };
+    let Some(kind) = started_kind else {
         return missing_request(run, fault).unwrap_or_else(|| {
             plain(
                 "the run ended before its start time or its trigger",

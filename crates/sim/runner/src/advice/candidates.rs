@@ -39,12 +39,7 @@ pub(super) fn for_losses(run: &Summary, scenario: &Scenario) -> Vec<Candidate> {
     let timeout_ms = settings.cluster_node_timeout.unsigned_abs();
     let time = |ms: u64| Span::from_millis(ms).to_string();
 
-    // The reader expands a rollout and a `for` to entries with these ids.
-    let in_entries = |suffix: &str, key: &str, value: &str| -> Vec<(String, String)> {
-        let ids = scenario.timeline.iter().filter_map(|entry| entry.id.strip_suffix(suffix));
-        let ids = ids.filter(|id| scenario.timeline.iter().any(|entry| entry.id == *id));
-        ids.map(|id| (format!("timeline.{id}.{key}"), value.to_owned())).collect()
-    };
+    let in_entries = |suffix, key, value: &str| in_expanded_entries(scenario, suffix, key, value);
     let set = |name: &str, value: &str| vec![(name.to_owned(), value.to_owned())];
     let stall_ms = longest_stall_ms(run);
     let changes = [
@@ -92,6 +87,14 @@ pub(super) fn for_losses(run: &Summary, scenario: &Scenario) -> Vec<Candidate> {
         .map(|(_, overrides)| Candidate { overrides, awaited_replicas: None })
         .chain((is_unreplicated && !has_lost_data).then(|| wait(scenario)))
         .collect()
+}
+
+/// Sets a key in each entry that the reader has expanded. It gives the last step of a rollout, and the restart of a
+/// `for`, the id of the entry with this suffix.
+fn in_expanded_entries(scenario: &Scenario, suffix: &str, key: &str, value: &str) -> Vec<(String, String)> {
+    let ids = scenario.timeline.iter().filter_map(|entry| entry.id.strip_suffix(suffix));
+    let ids = ids.filter(|id| scenario.timeline.iter().any(|entry| entry.id == *id));
+    ids.map(|id| (format!("timeline.{id}.{key}"), value.to_owned())).collect()
 }
 
 /// WAIT for all replicas, because any of them may take over.

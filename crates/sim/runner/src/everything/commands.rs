@@ -96,7 +96,12 @@ fn migrates_slots(scenario: &Scenario) -> bool {
 }
 
 fn adapt(scenario: &mut Scenario, has_databases: bool, dice: &mut Dice<'_>) {
-    let drawn = SETTINGS.iter().copied().filter(|_| dice.one_in(4)).flatten().copied();
+    let mut drawn = Vec::new();
+    for group in SETTINGS {
+        if dice.one_in(4) {
+            drawn.extend_from_slice(group);
+        }
+    }
     let needed = [("enable-debug-command", "local")]
         .into_iter()
         .chain(has_databases.then_some(("cluster-databases", "2")));

@@ -212,7 +212,10 @@ impl<'a, 'd> Script<'a, 'd> {
 
     /// The last action, to add an expectation; `None` if settings or versions of the user might rightly change its result.
     fn checked_action(&mut self) -> Option<&mut Action> {
-        self.scenario.timeline.last_mut().filter(|_| self.setup.is_standard).map(|entry| &mut entry.action)
+        if !self.setup.is_standard {
+            return None;
+        }
+        self.scenario.timeline.last_mut().map(|entry| &mut entry.action)
     }
 
     /// Expects this reply to the last entry, which is a command.

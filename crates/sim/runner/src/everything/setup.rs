@@ -276,7 +276,8 @@ impl Setup {
         if self.replicas > 0 && dice.one_in(16) {
             set("min-replicas-to-write", "1");
         }
-        for (name, rarity, values) in SETTINGS.iter().chain(AOF_SETTINGS.iter().filter(|_| has_aof)) {
+        let aof_settings = if has_aof { AOF_SETTINGS } else { &[] };
+        for (name, rarity, values) in SETTINGS.iter().chain(aof_settings) {
             if dice.one_in(*rarity) {
                 set(name, dice.pick(values));
             }
@@ -310,8 +311,10 @@ impl Setup {
             nodes[node as usize].clock.offset = Shift { back, by: ms(dice.on_log_scale(4000, 600_000)) };
         }
         nodes.extend((1..=self.extra).map(|it| plain(format!("e{it}"))));
-        for node in nodes.iter_mut().filter(|_| !self.versions.is_empty()) {
-            node.version = Some(dice.pick(&self.versions));
+        if !self.versions.is_empty() {
+            for node in &mut nodes {
+                node.version = Some(dice.pick(&self.versions));
+            }
         }
         nodes.retain(|node| *node != plain(node.name.clone()));
         nodes

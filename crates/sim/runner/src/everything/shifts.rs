@@ -174,8 +174,10 @@ fn work(script: &mut Script<'_, '_>, mistake: Option<Order>) {
         };
         script.wait(gap_ms);
         let first_entry = script.timeline_length();
-        let order =
-            mistake.filter(|_| mistaken_steps.contains(&step)).unwrap_or_else(|| script.dice.pick(&swarm));
+        let order = match mistake {
+            Some(mistake) if mistaken_steps.contains(&step) => mistake,
+            _ => script.dice.pick(&swarm),
+        };
         order(script);
         if script.dice.one_in(5) {
             slips::echo(script, first_entry);

@@ -4,7 +4,7 @@ use rcsim_observe::{ExpectationPosition, Loss};
 use rcsim_scenario::{Count, Expectation};
 
 use super::counts::{counted, lost, number_of, seen_often, share, shown, stale};
-use super::{Miss, Outcome, RunEnd, Tally, TimeLimit, TrackedExpectation};
+use super::{Evaluation, Miss, RunEnd, Tally, TimeLimit, TrackedExpectation};
 use super::{instant, order, readable, sentence, unobservable};
 use crate::clients::answered;
 
@@ -53,52 +53,53 @@ impl TrackedExpectation {
     }
 
     /// Evaluates it for the last time.
-    pub(super) fn close(&mut self, end: &RunEnd<'_>) -> Outcome {
+    pub(super) fn close(&mut self, end: &RunEnd<'_>) -> Evaluation {
         if self.checked_ns.is_none() {
             self.unknown_losses = unobservable::obstacle_to_losses(&self.spec, end.ledger);
             self.tally = end.tally_for(&self.spec);
         }
         self.bound.close(&self.spec, end.world, end.now_ns);
-        self.verdict(end)
+        self.evaluate(end)
     }
 
-    fn verdict(&self, end: &RunEnd<'_>) -> Outcome {
+    fn evaluate(&self, end: &RunEnd<'_>) -> Evaluation {
         let now = self.checked_ns.unwrap_or(end.now_ns);
+        let evaluation = |miss, result| Evaluation { at_ns: now, miss, result };
+        let plain = |result| evaluation(Miss::Broken, result);
         if let Some(judged) = &self.judged {
-            return (now, self.miss, judged.clone());
+            return evaluation(self.miss, judged.clone());
         }
         if let Some(wanted) = self.spec.lost_writes() {
-            return (now, Miss::Broken, counted(wanted.count, self.tally.number));
+            return plain(counted(wanted.count, self.tally.number));
         }
         match &self.spec {
             Expectation::Eventually { .. } => match self.bound.outcome() {
-                None => (
-                    now,
+                None => evaluation(
                     Miss::Unseen,
                     Err("the event that starts the time limit did not happen in time".to_owned()),
                 ),
-                Some(Ok(seen)) => (now, Miss::Broken, Ok(seen)),
-                Some(Err((at_ns, seen))) => (at_ns, Miss::Late, Err(seen)),
+                Some(Ok(seen)) => plain(Ok(seen)),
+                Some(Err((at_ns, seen))) => Evaluation { at_ns, miss: Miss::Late, result: Err(seen) },
             },
             Expectation::Event { count, .. } | Expectation::Seen { count, .. } => {
                 let miss = if self.seen < count.at_least { Miss::Unseen } else { Miss::Broken };
-                (now, miss, seen_often(*count, self.seen))
+                evaluation(miss, seen_often(*count, self.seen))
             }
-            Expectation::Never { .. } => (now, Miss::Broken, seen_often(Count::NONE, self.seen)),
-            Expectation::Finding(id) => (now, Miss::Broken, shown(id, end.findings)),
+            Expectation::Never { .. } => plain(seen_often(Count::NONE, self.seen)),
+            Expectation::Finding(id) => plain(shown(id, end.findings)),
             Expectation::LostAcknowledgedWrites { .. } => unreachable!("lost writes are counted above"),
             Expectation::Answered { count, .. } | Expectation::StaleReads { count, .. } => {
-                (now, Miss::Broken, counted(*count, self.tally.number))
+                plain(counted(*count, self.tally.number))
             }
             Expectation::Linearizable(wanted) => {
                 let consistency = end.consistency.expect("it is judged where something is expected of it");
                 let (miss, judged) = order::judge(*wanted, consistency);
-                (now, miss, judged)
+                evaluation(miss, judged)
             }
-            Expectation::Availability { at_least, .. } => (now, Miss::Broken, share(self.tally, *at_least)),
+            Expectation::Availability { at_least, .. } => plain(share(self.tally, *at_least)),
             Expectation::Now { .. } | Expectation::Owner { .. } | Expectation::Role { .. } => {
                 let judged = instant::judge(&self.spec, end.world, now);
-                (now, Miss::Broken, judged.unwrap_or_else(|| Err("it was not checked".to_owned())))
+                plain(judged.unwrap_or_else(|| Err("it was not checked".to_owned())))
             }
         }
     }

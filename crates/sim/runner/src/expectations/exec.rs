@@ -60,9 +60,12 @@ pub(super) fn judge(end: &RunEnd<'_>, all: &mut ExpectationResults) {
         };
         let is_output_complete = result.is_ok();
         add(format!("{terminal} exits with {wanted}"), result.map(str::to_owned));
+        if !is_output_complete {
+            continue;
+        }
         let output = runs.iter().map(|run| run.standard_output()).collect::<String>();
         let mut from = 0;
-        for text in prints.iter().filter(|_| is_output_complete) {
+        for text in prints {
             let shortfall = Some(wrong_output(terminal, &output, text));
             let (text, result) = printed(terminal, &output, &mut from, text);
             let at_ns = runs.last().and_then(|run| run.ended).map_or(end.now_ns, |ended| ended.at_ns);

@@ -84,7 +84,7 @@ struct TrackedExpectation {
     /// The time of its `check`; `None` if it refers to the whole run.
     checked_ns: Option<u64>,
     /// Its result at the end of the scenario's period, if the run went on.
-    closed: Option<Outcome>,
+    closed: Option<Evaluation>,
     /// Why lost writes could not be counted when it was evaluated.
     unknown_losses: Option<&'static str>,
     /// The processes that it depends on, if rcsim has drawn it.
@@ -93,8 +93,15 @@ struct TrackedExpectation {
     known_cause: Option<String>,
 }
 
-/// When an expectation was evaluated, the way in which it was missed, and the result.
-type Outcome = (u64, Miss, Result<String, String>);
+/// The last evaluation of an expectation.
+#[derive(Clone, Debug)]
+struct Evaluation {
+    at_ns: u64,
+    /// The way in which the expectation was missed, if `result` is an error.
+    miss: Miss,
+    /// What was seen.
+    result: Result<String, String>,
+}
 
 /// A time in virtual ns, without fractions of milliseconds: entries that wait for something rarely act at round times.
 fn readable(at_ns: u64) -> Span {
@@ -139,7 +146,10 @@ impl Expectations {
 
     /// The next deadline, in virtual ns.
     pub(crate) fn next_deadline_ns(&self) -> Option<u64> {
-        self.items.iter().filter_map(|item| item.bound.next_due_ns()).min().filter(|_| !self.is_closed)
+        if self.is_closed {
+            return None;
+        }
+        self.items.iter().filter_map(|item| item.bound.next_due_ns()).min()
     }
 
     /// Handles a record.
@@ -321,16 +331,19 @@ impl Expectations {
             });
             derailed
         });
-        let excuse = |is_open: bool| derailed.clone().or(self.abort.filter(|_| is_open).map(str::to_owned));
+        let excuse = |is_open: bool| {
+            let abort = if is_open { self.abort } else { None };
+            derailed.clone().or(abort.map(str::to_owned))
+        };
         for mut item in self.items {
-            let (at_ns, miss, verdict) = item.closed.clone().unwrap_or_else(|| item.close(end));
+            let Evaluation { at_ns, miss, result } = item.closed.clone().unwrap_or_else(|| item.close(end));
             let obstacle = unobservable::obstacle_to_expectation(&item.spec, item.seen, end);
             let obstacle = obstacle.or(item.unknown_losses.map(str::to_owned));
             let text = item.sentence();
             let is_open = self.abort.is_some()
                 && item.checked_ns.is_none()
                 && cut_short::may_still_hold(&item.spec, miss, item.tally.number);
-            match (verdict, obstacle, excuse(is_open), item.known_cause.clone()) {
+            match (result, obstacle, excuse(is_open), item.known_cause.clone()) {
                 (_, Some(reason), ..) => all.add_unjudged(&item.label, text, reason),
                 (Ok(seen), None, ..) => all.add_held(text, seen),
                 (Err(_), None, Some(reason), _) => all.add_unjudged(&item.label, text, reason),

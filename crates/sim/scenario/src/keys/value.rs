@@ -172,7 +172,7 @@ macro_rules! numbers {
                     ValueKind::Whole(least, most) => (*least..=*most).contains(&number.parse().ok()?),
                     _ => true,
                 };
-                number.parse().ok().filter(|_| fits)
+                if fits { number.parse().ok() } else { None }
             }
 
             fn write(&self, _: &ValueKind) -> Option<Json> {

@@ -119,10 +119,11 @@ const WEIGHTS: ObjectSpec = ObjectSpec {
     doc: "The weight of each fault type. One with weight 0 is never picked, and at least one must be above 0.",
     keys: &{
         let ValueKind::Word(faults) = NemesisFault::KIND else { panic!("faults are words") };
-        let mut keys = [weight(faults[0]); NemesisFault::ALL.len()];
-        let mut next = 1;
+        let mut keys = [weight("", ""); NemesisFault::ALL.len()];
+        let mut next = 0;
         while next < keys.len() {
-            keys[next] = weight(faults[next]);
+            let (name, doc) = faults[next];
+            keys[next] = weight(name, doc);
             next += 1;
         }
         keys
@@ -138,7 +139,7 @@ const EVERYTHING_WORD: ValueKind = ValueKind::Word(&[(
     "each seed generates a whole scenario, with its own nodes, settings, clients, faults and operator commands",
 )]);
 
-const fn weight((name, doc): (&'static str, &'static str)) -> Key {
+const fn weight(name: &'static str, doc: &'static str) -> Key {
     Key { name, kind: ValueKind::Whole(0, 1_000), need: Need::Default("0"), doc, example: "1" }
 }
 

@@ -56,10 +56,12 @@ impl Script {
     pub fn new(text: &str) -> Result<Script, ScriptError> {
         let commands = rcsim_shell::parse(text)
             .map_err(|rcsim_shell::SyntaxError { at, message }| ScriptError { at, message })?;
-        match unknown_program(&commands).filter(|_| !text.lines().any(|line| line == LATE_LOOKUP)) {
-            Some((word, name)) => Err(ScriptError { at: word.at.clone(), message: refusal(&name) }),
-            None => Ok(Script { text: text.to_owned(), commands: Arc::new(commands) }),
+        if let Some((word, name)) = unknown_program(&commands)
+            && !text.lines().any(|line| line == LATE_LOOKUP)
+        {
+            return Err(ScriptError { at: word.at.clone(), message: refusal(&name) });
         }
+        Ok(Script { text: text.to_owned(), commands: Arc::new(commands) })
     }
 
     /// A script that runs as if on the machine of a node, such as a hook in its pod. Reports call it by `title`.

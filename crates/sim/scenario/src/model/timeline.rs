@@ -264,9 +264,9 @@ impl Trigger {
         let request = RequestFilter::of(when).map(|(request, _)| request);
         let command = request.as_ref().map(|request| request.command.clone());
         let RequestFilter { key, key_prefix, key_pattern, host, moment, .. } = request.unwrap_or_default();
-        let (event, about, reason) = match event.filter(|_| command.is_none()) {
-            Some(EventFilter { name, about, reason, .. }) => (Some(name), about, reason),
-            None => (None, None, None),
+        let (event, about, reason) = match event {
+            Some(EventFilter { name, about, reason, .. }) if command.is_none() => (Some(name), about, reason),
+            _ => (None, None, None),
         };
         Trigger {
             event,

@@ -96,7 +96,7 @@ impl<'a> Reading<'a> {
         }
         let named = self.clients.iter().chain(&self.terminals).map(String::as_str);
         let words = TARGET_WORDS.iter().map(|(word, _)| *word).chain(named);
-        let others: Vec<&str> = words.filter(|_| in_target).collect();
+        let others: Vec<&str> = if in_target { words.collect() } else { Vec::new() };
         let help = match in_target && is_real_server_name(name) {
             true => "real servers take part only in `rcsim serve --bus`".to_owned(),
             false => names_help(name, nodes, &others),

@@ -118,9 +118,9 @@ impl Reading<'_> {
             self.read_restart_change(&entry.id, node);
         }
         self.read_aim(&entry, node);
-        let restart = match node.get("for").filter(|_| has_restart(node)) {
-            Some(length) => Some(self.restart_after(&entry, length)?),
-            None => None,
+        let restart = match node.get("for") {
+            Some(length) if has_restart(node) => Some(self.restart_after(&entry, length)?),
+            _ => None,
         };
         Some(std::iter::once(entry).chain(restart).collect())
     }

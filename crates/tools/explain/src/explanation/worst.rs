@@ -249,7 +249,7 @@ impl Incident {
 
     /// Whether it is worse than a known weakness that does not fail the run. A weakness of liveness is a harm itself, and
     /// one at the nodes that lost writes may be the cause of the loss, unless the incident tells the same.
-    pub(super) fn outweighs(&self, run: RecordedRun<'_>, weakness: &JudgedFinding) -> bool {
+    pub(super) fn outweighs(&self, weakness: &JudgedFinding) -> bool {
         let is_related = self.is_loss() && weakness.places.iter().any(|place| self.places.contains(place));
         weakness.kind == FindingKind::Safety
             && self.severity >= Severity::Interruption

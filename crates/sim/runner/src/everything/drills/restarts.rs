@@ -58,7 +58,8 @@ pub(super) fn shut_down_master(script: &mut Script<'_, '_>, model: &mut Model) {
         return;
     }
     let master = model.owner(0).to_owned();
-    let lagging = model.busy_shard().draw_replica(script).filter(|_| script.dice.one_in(2));
+    let replica = model.busy_shard().draw_replica(script);
+    let lagging = if replica.is_some() && script.dice.one_in(2) { replica } else { None };
     if let Some(replica) = &lagging {
         separate(script, &master, &[replica]);
         model.increment(script, 0);

@@ -151,8 +151,12 @@ pub(super) fn move_slot(script: &mut Script<'_, '_>, model: &mut Model) {
         // Like redis-cli, an operator may tell the other masters too.
         let masters: Vec<String> = model.shards.iter().map(|shard| shard.master.clone()).collect();
         let others = masters.iter().map(|it| &**it).filter(|it| ![source, target].contains(it));
-        let told: Vec<&str> =
-            [target, source].into_iter().chain(others.filter(|_| script.dice.one_in(2))).collect();
+        let mut told: Vec<&str> = vec![target, source];
+        for other in others {
+            if script.dice.one_in(2) {
+                told.push(other);
+            }
+        }
         open.assign(script, model, &told);
     }
 }

@@ -41,7 +41,7 @@ fn outcome(cluster: &str, entries: &[&str], at_s: u64, shutdown: &str) -> String
         other => panic!("{other:?}"),
     }));
     words.dedup();
-    words.extend(failure(&run).map(|it| it.case.as_str()));
+    words.extend(failure(&run).map(|it| it.facts.case.as_str()));
     assert_eq!(run.expectations[0].held, Some(failure(&run).is_none()));
     words.join(", ")
 }
@@ -51,9 +51,9 @@ fn a_failed_audit_has_the_same_facts_under_any_name() {
     for id in ["mine", "nemesis-2-audit"] {
         let keys = format!(r#""id": "{id}", "audit": "consistency", "shutdown": "nosave""#);
         let run = run(PAIR, &[&command("1s", "n1", "SET a 1")], 2, &keys);
-        let finding = failure(&run).expect("the key was never saved");
+        let JudgedFinding { finding, facts, .. } = failure(&run).expect("the key was never saved");
         assert_eq!(
-            (run.verdict, &*finding.facts.case, &finding.places),
+            (run.verdict, &*facts.case, &finding.places),
             (Verdict::Violated, "audit keys-changed", &vec![Place(0)])
         );
         assert_eq!(

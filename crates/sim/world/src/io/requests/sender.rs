@@ -150,8 +150,8 @@ impl Sender {
     }
 
     fn link(&mut self, number: u64, request: WithQueued<'_>, is_work: bool) {
-        if let Some(resend) = self.resends.link(request, is_work, &self.log) {
-            self.log.get_mut(number).into_iter().for_each(|logged| logged.set_resend(resend));
+        if let Some((earlier, resend)) = self.resends.link(request, is_work, &self.log) {
+            self.log.get_mut(number).into_iter().for_each(|logged| logged.set_resend(earlier, resend));
         }
     }
 
@@ -312,9 +312,11 @@ impl Sender {
         place: (u32, Option<Place>),
         at_ns: u64,
     ) -> &mut LoggedRequest {
+        let (connection, node) = place;
         self.log.begin(
             subject,
-            place,
+            connection,
+            node,
             at_ns,
             if self.is_served { MOST_SERVED_REQUESTS } else { MOST_REQUESTS },
         )

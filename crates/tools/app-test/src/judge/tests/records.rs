@@ -98,7 +98,7 @@ impl Writer {
             log.give_up_until(self.now_ns);
         }
         let node = (!marks.contains(&"@-")).then(|| Place(number('@').unwrap_or(0)));
-        let request = log.begin(subject, (number('#').unwrap_or(0), node), sent_ns, 999);
+        let request = log.begin(subject, number('#').unwrap_or(0), node, sent_ns, 999);
         (request.end, request.reply) = end_and_reply(marks[0], words == "push");
         request.ended_ns = (marks[0] != "waits").then_some(self.now_ns);
         request.key_words = key_words_of(&command);
@@ -110,7 +110,7 @@ impl Writer {
         }
         for (mark, resend) in [("direct", Resend::Direct), ("later", Resend::AfterOtherWork)] {
             if marks.contains(&mark) {
-                request.set_resend((equal.unwrap(), resend));
+                request.set_resend(equal.unwrap(), resend);
             }
         }
         let number = request.number;

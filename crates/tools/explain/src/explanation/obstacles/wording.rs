@@ -133,42 +133,21 @@ impl Obstacle<'_> {
             }
             Obstacle::MasterAway { master, stop, back } => master_away(replica, *master, *stop, *back),
             Obstacle::FewSuspicions { master, doubters } => {
-                let (who, of) = (named(doubters, &names), node(master));
-                format!("only {who} suspected {of} (PFAIL), and no majority of the masters marked it FAIL")
+                few_suspicions(&named(doubters, &names), &node(master))
             }
             Obstacle::NeverMarked(master) => {
                 format!("{name} suspected its master {0} (PFAIL), but no node marked {0} FAIL", node(master))
             }
             Obstacle::TrustedBy { master, voters } => {
-                let (who, of) = (nodes(replica, voters), node(master));
+                let who = nodes(replica, voters);
+                let of = node(master);
                 format!("{who} did not suspect {of}, and FAIL needs a majority of the masters")
             }
             Obstacle::FailUnheard { master, marked } => {
                 format!("{} was marked FAIL at {}, but {name} did not hear of it", node(master), time(marked))
             }
-            Obstacle::NoMajority(it) if it.voters.len() == 1 => {
-                format!("only masters vote, and {} was the only master", node(&it.voters[0].0))
-            }
-            Obstacle::NoMajority(it) => format!(
-                "no majority of the masters was left: at {} {name} could reach {} of the {} masters with slots, and a failover needs {}{}",
-                run.time(it.at_ns),
-                it.reachable(),
-                it.voters.len(),
-                it.needed(),
-                absences(replica, it, &it.absent())
-            ),
-            Obstacle::Unsynced { master, since } => {
-                let what = match run.records[*since].event {
-                    Event::Reconfigured { .. } => format!("became a replica of {}", node(master)),
-                    Event::Started { .. } => "was started".to_owned(),
-                    _ => "lost its replication link".to_owned(),
-                };
-                format!(
-                    "{name} {what} at {}, and has not finished a sync with {} since",
-                    time(since),
-                    node(master)
-                )
-            }
+            Obstacle::NoMajority(electorate) => no_majority(replica, electorate),
+            Obstacle::Unsynced { master, since } => unsynced(replica, &node(master), *since),
             Obstacle::Password { master, mismatch } => {
                 let of = node(master);
                 format!("{of} refuses to sync with {name}: {}", links::passwords(*mismatch, &name, &of))
@@ -180,32 +159,24 @@ impl Obstacle<'_> {
                 format!("{name} had scheduled its election for {}", run.time(*due_ns))
             }
             Obstacle::FewVotes { started, epoch, votes, needed, refusals } => {
-                let (at, needed) =
-                    (time(started), needed.map(|it| format!(" of the {it} needed")).unwrap_or_default());
+                let at = time(started);
+                let needed = needed.map(|it| format!(" of the {it} needed")).unwrap_or_default();
                 let asked =
                     format!("{name} asked for votes in epoch {epoch} at {at}, and got {votes}{needed}");
                 return [vec![asked], text::decided(run, refusals)].concat();
             }
             Obstacle::SilentVoters { electorate, voters, .. } => {
-                let (who, why) = (nodes(replica, voters), absences(replica, electorate, voters));
-                format!("no vote of {who} reached {name} in time{why}")
+                let why = absences(replica, electorate, voters);
+                format!("no vote of {} reached {name} in time{why}", nodes(replica, voters))
             }
             Obstacle::Rival { winner, master, promotion, cause } => {
-                let (winner, why) = (names.place(*winner), reason_text::promotion(*cause));
-                format!("{winner} replaced {} at {}: {why}", node(master), time(promotion))
+                let why = reason_text::promotion(*cause);
+                format!("{} replaced {} at {}: {why}", names.place(*winner), node(master), time(promotion))
             }
             Obstacle::Outranked { master, winner, own } => winner.why_ahead_of(own, &node(master), &names),
             Obstacle::Unscheduled => format!("{name} had not scheduled an election by then"),
             Obstacle::NotCaughtUp { master, has_paused, offset } => {
-                match (node(master), has_paused, offset) {
-                    (of, _, Some(at)) => {
-                        format!("{of} paused at offset {at}, and the offset of {name} never matched that")
-                    }
-                    (of, true, _) => {
-                        format!("{of} paused its clients, but {name} did not learn at which offset")
-                    }
-                    (of, false, _) => format!("{name} asked {of} to pause its clients, and {of} did not"),
-                }
+                not_caught_up(&name, &node(master), *has_paused, *offset)
             }
         }]
     }
@@ -227,18 +198,7 @@ impl Obstacle<'_> {
             Obstacle::Down(stop) => Cause::new(format!("the replica of {of}, {name}, was down too"), [])
                 .telling(Link::ReplicaDown)
                 .join(": ", Some(silence::of_stop(run, place, *stop))),
-            Obstacle::NewIdentity(mismatch) => {
-                let Event::IdMismatch { got, .. } = run.records[*mismatch].event else { return None };
-                let is_restart = |it: Execution<'_>| {
-                    it.kind == ActionKind::Restart && run.place_of(got).is_some_and(|got| it.hits(got))
-                };
-                let text = format!(
-                    "another node ID answered at the address of {of}, so {name} dropped that address and did not suspect the old ID"
-                );
-                Cause::new(text, [*mismatch]).telling(Link::NewIdentity).after(
-                    Execution::last(run, run.records[*mismatch].at_ns, &is_restart).map(Execution::cause),
-                )
-            }
+            Obstacle::NewIdentity(mismatch) => new_identity(replica, &of, *mismatch)?,
             Obstacle::NoMajority(it) if it.voters.len() == 1 => as_long(None).telling(Link::NoMajority),
             Obstacle::NoMajority(it) => {
                 let reached = it.reachable();
@@ -285,6 +245,62 @@ impl Obstacle<'_> {
             _ => return None,
         })
     }
+}
+
+fn few_suspicions(doubters: &str, master: &str) -> String {
+    format!("only {doubters} suspected {master} (PFAIL), and no majority of the masters marked it FAIL")
+}
+
+fn no_majority(replica: Replica<'_>, electorate: &Electorate) -> String {
+    if let [(only, _)] = electorate.voters[..] {
+        return format!("only masters vote, and {} was the only master", replica.names().node(only));
+    }
+    format!(
+        "no majority of the masters was left: at {} {} could reach {} of the {} masters with slots, and a failover needs {}{}",
+        replica.run.time(electorate.at_ns),
+        replica.name(),
+        electorate.reachable(),
+        electorate.voters.len(),
+        electorate.needed(),
+        absences(replica, electorate, &electorate.absent())
+    )
+}
+
+/// `since` is the record from which on the replica has needed a sync.
+fn unsynced(replica: Replica<'_>, master: &str, since: usize) -> String {
+    let what = match replica.run.records[since].event {
+        Event::Reconfigured { .. } => format!("became a replica of {master}"),
+        Event::Started { .. } => "was started".to_owned(),
+        _ => "lost its replication link".to_owned(),
+    };
+    let name = replica.name();
+    format!("{name} {what} at {}, and has not finished a sync with {master} since", replica.time_of(since))
+}
+
+/// How far a manual failover came. `offset` is the one at which the master paused, if the replica has learnt it.
+fn not_caught_up(name: &str, master: &str, has_paused: bool, offset: Option<Offset>) -> String {
+    match offset {
+        Some(at) => format!("{master} paused at offset {at}, and the offset of {name} never matched that"),
+        None if has_paused => {
+            format!("{master} paused its clients, but {name} did not learn at which offset")
+        }
+        None => format!("{name} asked {master} to pause its clients, and {master} did not"),
+    }
+}
+
+/// The master has come back with another node ID, which the record `mismatch` shows.
+fn new_identity(replica: Replica<'_>, master: &str, mismatch: usize) -> Option<Cause> {
+    let run = replica.run;
+    let name = replica.name();
+    let Event::IdMismatch { got, .. } = run.records[mismatch].event else { return None };
+    let is_restart = |it: Execution<'_>| {
+        it.kind == ActionKind::Restart && run.place_of(got).is_some_and(|got| it.hits(got))
+    };
+    let restart = Execution::last(run, run.records[mismatch].at_ns, &is_restart);
+    let text = format!(
+        "another node ID answered at the address of {master}, so {name} dropped that address and did not suspect the old ID"
+    );
+    Some(Cause::new(text, [mismatch]).telling(Link::NewIdentity).after(restart.map(Execution::cause)))
 }
 
 /// Why an election brought no promotion, and when the next one began (EL-6); `None` if it was won later, or had only begun.

@@ -221,7 +221,8 @@ fn unanswered(
     if let Some(gone) = gone(failure.first_ns).or_else(|| gone(at_ns)).or_else(|| moved(node)) {
         let promotion = Vacancy { run, master: node, from_ns: 0, until_ns: at_ns }.promotion();
         let was_master = run.states.at(node, failure.first_ns).is_some_and(|state| state.is_master);
-        let stale = promotion.filter(|_| was_master).and_then(|promotion| {
+        let takeover = if was_master { promotion } else { None };
+        let stale = takeover.and_then(|promotion| {
             let winner = run.names.place(run.records[promotion].place?);
             let text =
                 format!("{client} stayed with {} after {winner} had taken over", run.names.place(node));
