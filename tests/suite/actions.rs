@@ -121,7 +121,7 @@ fn the_decoded_entries_of_a_scenario_encode_to_the_same_scenario() {
     let original = scenario(
         r#"{ "at": "100ms", "crash": "n1", "child": true },
         { "at": "200ms", "stop": "n2", "for": "100ms", "origin": "nemesis" },
-        { "at": "300ms", "rollout": ["n3", "n4"], "address": "reused", "settings": { "appendonly": "yes" } },
+        { "at": "300ms", "rollout": ["n3", "n4"], "address": "reused", "away": "0s", "settings": { "appendonly": "yes" } },
         { "at": "400ms", "session": { "node": "n1", "name": "a", "commands": ["MULTI"] } },
         { "at": "500ms", "command": { "node": "n1", "argv": ["session:b", "PING"] } },
         { "when": { "command": "GET", "key": "k" }, "lose-reply": true, "must-fire": false }"#,

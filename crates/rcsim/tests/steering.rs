@@ -586,8 +586,8 @@ fn a_simulation_that_must_be_judged_passes_only_after_the_time_limits() {
 /// A run that gets two wrong replies at the same moment.
 fn two_wrong_replies() -> Summary {
     let text = r#"{ "name": "x", "until": "1s", "timeline": [
-        { "id": "one", "at": "500ms", "command": { "node": "n1", "argv": ["ECHO", "a"] }, "reply": "x" },
-        { "id": "two", "at": "500ms", "command": { "node": "n1", "argv": ["ECHO", "b"] }, "reply": "y" }] }"#;
+        { "id": "first", "at": "500ms", "command": { "node": "n1", "argv": ["ECHO", "a"] }, "reply": "x" },
+        { "id": "second", "at": "500ms", "command": { "node": "n1", "argv": ["ECHO", "b"] }, "reply": "y" }] }"#;
     rcsim::run(&rcsim::parse(text).expect("it is valid"), &Options::seeded(1))
 }
 
@@ -595,14 +595,14 @@ fn two_wrong_replies() -> Summary {
 fn each_finding_leads_to_its_own_entry() {
     let summary = two_wrong_replies();
     let entries = Vec::from_iter(summary.findings.iter().map(|it| summary.judgement().entry_of(it)));
-    assert_eq!(entries, [Some("one"), Some("two")]);
+    assert_eq!(entries, [Some("first"), Some("second")]);
 }
 
 #[test]
 fn the_verdict_line_follows_the_edits_of_a_summary() {
     let mut summary = two_wrong_replies();
     let line = rcsim::verdict_line(&summary);
-    assert!(line.contains("one on n1"), "{line}");
+    assert!(line.contains("first on n1"), "{line}");
     summary.findings[0].text = "reworded".to_owned();
     assert_eq!(rcsim::verdict_line(&summary), line, "a reworded finding keeps its facts");
 
@@ -613,7 +613,7 @@ fn the_verdict_line_follows_the_edits_of_a_summary() {
     };
     summary.findings = vec![own];
     let line = rcsim::verdict_line(&summary);
-    assert!(line.contains("(S3)") && !line.contains("one on n1"), "{line}");
+    assert!(line.contains("(S3)") && !line.contains("first on n1"), "{line}");
 
     let by_hand = Summary { names: rcsim::types::Names::default(), ..summary };
     let line = rcsim::verdict_line(&by_hand);
