@@ -27,7 +27,7 @@ mod writes;
 
 use litemap::LiteMap;
 use rcsim_observe::impact::SLOW_REQUEST_NS;
-use rcsim_observe::{Impact, JudgedFacts, Place, Summary};
+use rcsim_observe::{Impact, Place, Summary};
 use rcsim_protocol::phrases::{agreeing, counted_with_commas, enumerated, with_commas};
 
 use crate::client_failures::commonest_reason;
@@ -178,7 +178,8 @@ fn requests(run: &Summary) -> AnswerRow {
                 .with(worst_client(run))
         }
     };
-    let slow = impact.slowest_ns().filter(|_| impact.slow_requests > 0).map(|slowest_ns| {
+    let slowest_ns = if impact.slow_requests > 0 { impact.slowest_ns() } else { None };
+    let slow = slowest_ns.map(|slowest_ns| {
         let count = counted_with_commas(impact.slow_requests, "served request");
         let limit = length(SLOW_REQUEST_NS);
         format!("{count} took over {limit}, up to {}", rounded(slowest_ns))
@@ -275,7 +276,7 @@ fn stopped_nodes(run: &Summary) -> Vec<String> {
 /// The expectations that were not checked, as quoted sentences, by reason.
 fn unchecked_expectations(run: &Summary) -> LiteMap<&str, Vec<String>> {
     let mut groups: LiteMap<&str, Vec<String>> = LiteMap::new();
-    for expectation in &JudgedFacts::of(run).unchecked {
+    for expectation in &run.details().unchecked {
         groups.entry(&expectation.reason).or_default().push(format!("\"{}\"", expectation.title));
     }
     groups
@@ -319,7 +320,8 @@ mod tests {
         let why = || Some("n1 is hidden".to_owned());
         let impact =
             Impact { why_downtime_is_unknown: why(), why_losses_are_unknown: why(), ..Impact::default() };
-        let run = example::with_impact(example::with_unjudged(""), impact);
+        let mut run = example::with_unjudged("");
+        run.details_mut().impact = Some(impact);
         let text = lines(&rows(&run, false), usize::MAX, &Plain);
         assert_eq!(text[0], "  down        not measured, because n1 is hidden");
         assert!(text.contains(&"  lost        not measured, because n1 is hidden".to_owned()), "{text:#?}");
@@ -333,9 +335,9 @@ mod tests {
             held: None,
             seen: String::new(),
         });
-        let unchecked =
+        run.details_mut().unchecked =
             vec![rcsim_observe::Unjudged::new("expect-1", "n1 is a replica", "a server had crashed")];
-        let run = example::with_facts(run, JudgedFacts { unchecked, ..JudgedFacts::default() });
+
         let line = "the expectation \"n1 is a replica\", because a server had crashed".to_owned();
         let row = not_judged(&run, false);
         assert!(row.lines.contains(&line), "{row:?}");

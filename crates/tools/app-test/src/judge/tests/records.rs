@@ -22,9 +22,8 @@ use rcsim_observe::{Application, Judgement, Place, RequestEnd, RequestSubject, S
 use rcsim_protocol::key_hash::digest;
 use rcsim_protocol::{Command, Reply};
 use rcsim_scenario::{Plan, Scenario, Span};
-use serde_json::json;
 
-use crate::fault::{Dose, Fault, append_entry};
+use crate::fault::{Dose, Fault, RequestTrigger};
 use crate::{Abilities, Ending, Observed, Search};
 
 pub(crate) const PASSES: &str = "passed";
@@ -99,7 +98,7 @@ impl Writer {
             log.give_up_until(self.now_ns);
         }
         let node = (!marks.contains(&"@-")).then(|| Place(number('@').unwrap_or(0)));
-        let request = log.begin(subject, (number('#').unwrap_or(0), node), sent_ns, 999);
+        let request = log.begin(subject, number('#').unwrap_or(0), node, sent_ns, 999);
         (request.end, request.reply) = end_and_reply(marks[0], words == "push");
         request.ended_ns = (marks[0] != "waits").then_some(self.now_ns);
         request.key_words = key_words_of(&command);
@@ -111,7 +110,7 @@ impl Writer {
         }
         for (mark, resend) in [("direct", Resend::Direct), ("later", Resend::AfterOtherWork)] {
             if marks.contains(&mark) {
-                request.set_resend((equal.unwrap(), resend));
+                request.set_resend(equal.unwrap(), resend);
             }
         }
         let number = request.number;
@@ -160,10 +159,7 @@ fn scenario(faults: &[Fault]) -> Scenario {
     let mut scenario = Scenario::named("x");
     let dose = Dose { length: Span::from_secs(1), spare_key: "spare".to_owned(), ..Dose::default() };
     for fault in faults {
-        for mut entry in fault.entries(&dose) {
-            entry["when"] = json!({ "command": "GET", "moment": fault.moment().word() });
-            append_entry(&mut scenario, fault.word(), entry).unwrap();
-        }
+        fault.add_to(&mut scenario, &RequestTrigger::first_get(*fault), &dose, true);
     }
     scenario
 }
