@@ -82,6 +82,7 @@ search 1 "an order counted twice" both-servers.yml -- pytest test_both_servers.p
 search 1 "a hit counted twice" --standalone -- pytest test_both_servers.py::test_cache
 
 "$root/scripts/test-node-runners.sh" node_modules
+"$root/scripts/test-pytest.sh" python/bin/python
 
 if [[ ${1:-} == --measure ]]; then
   "${install[@]}" valkey-glide==2.6.2

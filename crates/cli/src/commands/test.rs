@@ -21,6 +21,7 @@ mod tracker;
 use std::fs::File;
 use std::io::Read;
 use std::path::Path;
+use std::time::Duration;
 
 use rcsim_app_test::{
     Abilities, Accepted, Backend, CommandKind, Extent, Observed, Results, SavedFinding, Schedule, Search,
@@ -65,6 +66,10 @@ trait Venue: Sync {
     /// The command that repeats a saved scenario, whose file is `None`.
     fn repeat(&self) -> Vec<Option<String>>;
     fn jobs(&self) -> usize;
+    /// The real time that the run without faults has taken up to its first connection, if that is known.
+    fn start_up_time(&self) -> Option<Duration> {
+        None
+    }
     /// Whether the command is cut off from the other services of a Compose file.
     fn lacks_services(&self) -> bool {
         false
@@ -75,11 +80,14 @@ trait Venue: Sync {
 struct Session<'a> {
     arguments: &'a TestArguments,
     venue: &'a dyn Venue,
+    /// The command that repeats a saved scenario, whose file is `None`.
+    repeat: &'a [Option<String>],
     terminal: &'a Terminal,
 }
 
 pub(crate) fn test(arguments: &TestArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
-    let wants_whole_runs = arguments.whole_runs;
+    let wants_whole_runs = arguments.whole_runs
+        || arguments.resume.as_deref().is_some_and(SearchFolder::was_begun_with_whole_runs);
     let (arguments, kind) = with_runner_options(arguments);
     let arguments = &arguments;
     let folder = folder(arguments)?;
@@ -98,7 +106,11 @@ pub(crate) fn test(arguments: &TestArguments, terminal: &Terminal) -> Result<Exi
             )),
         };
     }
-    let session = Session { arguments, venue: &*venue, terminal };
+    let mut repeat = venue.repeat();
+    if wants_whole_runs {
+        add_whole_runs(&mut repeat);
+    }
+    let session = Session { arguments, venue: &*venue, repeat: &repeat, terminal };
     let output = Output::open(&OutputOptions::of_test(arguments, folder))?;
     let spinner = Spinner::new(planning::PROGRESS, terminal);
     let planned = planning::plan(&session, saved, kind, &spinner);
@@ -124,11 +136,6 @@ pub(crate) fn test(arguments: &TestArguments, terminal: &Terminal) -> Result<Exi
     let searched = Searched { outline: planned.search.outline(), results: &results, due: due.len(), limit };
     let has_time = || stopwatch.elapsed() < planned.budget.deadline();
     let rerun = page::Rerun { arguments, binaries: &binaries, has_time: &has_time };
-    let mut repeat = venue.repeat();
-    // Otherwise the repeat would stop at the first failed test, and might have another outcome.
-    if wants_whole_runs {
-        repeat.insert(2, Some("--whole-runs".to_owned()));
-    }
     let exit = output.write(&searched, &repeat, Some(rerun), terminal)?;
     stored?;
     Ok(session.conclude(exit, End::of(&due, allowed, &results), folder))
@@ -154,7 +161,7 @@ impl Session<'_> {
         search: &Search,
     ) -> Result<(SearchFolder, Results), CommandError> {
         let base = self.venue.base();
-        let head = SearchFolder::head(base, &binaries.records(), search.outline(), &self.venue.repeat());
+        let head = SearchFolder::head(base, &binaries.records(), search.outline(), self.repeat);
         if self.arguments.resume.is_some() {
             move_earlier_results(path, &head, self.terminal)?;
         }
@@ -195,6 +202,11 @@ impl Session<'_> {
         injections::run(search, schedule, results, workers, tracker);
         if let Some(text) = planned.note_on_flaky_tests()
             && results.values().any(|it| it.failure().is_some())
+        {
+            tracker.note(&text);
+        }
+        if let Some(text) = planning::note_on_start_up(venue.start_up_time(), planned.budget.plain_run)
+            && due.iter().any(|index| !results.contains_key(index))
         {
             tracker.note(&text);
         }
@@ -297,6 +309,12 @@ fn default_source() -> ScenarioSource {
         imported: None,
         defaults: Vec::new(),
     }
+}
+
+/// Keeps the repeat of a finding from stopping at the first failed test, which might give another outcome.
+fn add_whole_runs(repeat: &mut Vec<Option<String>>) {
+    let position = repeat.iter().position(Option::is_none).unwrap_or(0);
+    repeat.insert(position, Some("--whole-runs".to_owned()));
 }
 
 /// `rcsim`, these words, the place of a file, and the options.

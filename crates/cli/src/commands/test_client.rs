@@ -61,7 +61,7 @@ pub(crate) fn test_client(
             let servers = format!("rcsim's model of {}", scenario.cluster.model().name());
             run(arguments, &scenario, &open, terminal).map(|results| (results, servers))
         }
-        Some(name) => run_with_binary(name, (&scenario, seed), arguments, terminal),
+        Some(name) => run_with_binary(name, &scenario, seed, arguments, terminal),
     };
     if ran.is_err() && interrupt::was_pressed() {
         terminal.interrupted("there is no report, and nothing was written");
@@ -109,7 +109,10 @@ fn protect_adapter(command: &[String]) -> Result<(), CommandError> {
 
 /// A situation that was asked for must not look as if it had passed. Seeds pick among the situations at random.
 fn note_unused_situations(arguments: &TestClientArguments, results: &Results, terminal: &Terminal) {
-    for combination in arguments.situations.iter().filter(|_| arguments.seeds.is_none()) {
+    if arguments.seeds.is_some() {
+        return;
+    }
+    for combination in &arguments.situations {
         let name = Vec::from_iter(combination.0.iter().map(|it| it.name)).join("+");
         if !results.tests.iter().any(|it| it.test.situation_name() == name) {
             terminal.note(&format!("{name} was not run, because it applies to none of the workloads"));
@@ -129,7 +132,8 @@ fn cluster(arguments: &TestClientArguments, terminal: &Terminal) -> Result<(Scen
 /// Also returns the release of the binary.
 fn run_with_binary(
     name: &str,
-    (scenario, seed): (&Scenario, u64),
+    scenario: &Scenario,
+    seed: u64,
     arguments: &TestClientArguments,
     terminal: &Terminal,
 ) -> Result<(Results, String), CommandError> {

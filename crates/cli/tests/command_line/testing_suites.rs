@@ -181,6 +181,11 @@ fn unittest_ends_early_with_the_same_findings_and_a_search_of_whole_runs_is_resu
     let whole = test("--resume whole", 1);
     assert_eq!(whole["runs"], early["runs"]);
     assert!(!whole["not_tried"].to_string().contains("what follows"), "{whole}");
+    let merged = object(&bash(&folder, "rcsim merge whole --out merged --format json", 1));
+    for (report, has_option) in [(early, false), (whole, true), (merged, true)] {
+        let repeat = report["findings"][0]["command"].as_str().unwrap();
+        assert_eq!(repeat.starts_with("rcsim test --whole-runs "), has_option, "{repeat}");
+    }
 }
 
 #[test]

@@ -38,7 +38,7 @@ pub use hangup::preserving_nohup;
 #[cfg(windows)]
 pub use job::limit_own_memory;
 use rcsim_process_api::{Binary, BinaryError};
-pub use rcsim_process_api::{Dependency, Launcher, LeftFiles, Written};
+pub use rcsim_process_api::{Dependency, Launcher, LeftFiles, Reporters, Written};
 
 #[cfg(all(
     target_os = "linux",

@@ -23,7 +23,7 @@ impl Launcher for Programs {
         Arc::new(Programs)
     }
 
-    fn with_reporter(&self, _: &str) -> Arc<dyn Launcher> {
+    fn with_reporters(&self, _: rcsim_process_api::Reporters) -> Arc<dyn Launcher> {
         Arc::new(Programs)
     }
 

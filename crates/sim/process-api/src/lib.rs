@@ -23,6 +23,8 @@ pub use process::{
     Binary, BinaryProcess, Clock, Exit, HANG_STACK, Identity, Input, Launch, LoopStep, Output, SANITIZER_END,
     STACK_OVERFLOW, Task, Wait,
 };
-pub use program::{Awaited, Dependency, FilesRead, Invocation, Launcher, Note, OutputWatcher, Written};
+pub use program::{
+    Awaited, Dependency, FilesRead, Invocation, Launcher, Note, OutputWatcher, Reporters, Written,
+};
 pub use query::Query;
 pub use socket::{SocketError, SocketId, TcpOptions, Tuning};

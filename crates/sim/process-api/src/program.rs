@@ -4,6 +4,7 @@ use std::fmt::Debug;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::sync::mpsc::Sender;
+use std::time::Duration;
 
 use crate::{BinaryError, BinaryProcess, HostFiles, LeftFiles, SocketId};
 
@@ -25,15 +26,29 @@ pub trait Launcher: Debug + Send + Sync {
     /// A launcher for one run of one program, which the watcher can end.
     fn with_watcher(&self, watcher: OutputWatcher) -> Arc<dyn Launcher>;
 
-    /// A launcher whose Jest and Mocha processes first load this CommonJS module. Each of its writes to
-    /// `/dev/rcsim/report` becomes a [`Note::TestReport`]. Call it before [`Launcher::with_branches`].
-    fn with_reporter(&self, source: &str) -> Arc<dyn Launcher>;
+    /// A launcher whose test runners load these modules. Each of their writes to `/dev/rcsim/report` becomes a
+    /// [`Note::TestReport`]. Call it before [`Launcher::with_branches`].
+    fn with_reporters(&self, reporters: Reporters) -> Arc<dyn Launcher>;
+
+    /// For a launcher with branches, the real time that the first program to open a connection has taken until then.
+    fn time_to_first_connection(&self) -> Option<Duration> {
+        None
+    }
 
     /// What the programs that it has started depend on so far.
     fn dependencies(&self) -> Vec<Dependency>;
 
     /// A hash of a dependency as its programs see it.
     fn digest(&self, dependency: &Dependency) -> u64;
+}
+
+/// The sources of the modules that test runners load.
+#[derive(Clone, Debug)]
+pub struct Reporters {
+    /// A CommonJS module for Jest and Mocha.
+    pub node: String,
+    /// A plugin for pytest.
+    pub pytest: String,
 }
 
 /// Gets each write of a program, after the number of bytes in all earlier ones, and may get one again. Returns the status
@@ -45,7 +60,7 @@ pub type OutputWatcher = Arc<dyn Fn(usize, Written<'_>) -> Option<i32> + Send + 
 pub enum Written<'a> {
     /// To standard output or error.
     Output(&'a [u8]),
-    /// By the module of [`Launcher::with_reporter`].
+    /// By a module of [`Launcher::with_reporters`].
     Report(&'a [u8]),
 }
 
@@ -115,7 +130,7 @@ pub enum Note {
         /// The cause and the next step.
         reason: String,
     },
-    /// The module of [`Launcher::with_reporter`] has written this.
+    /// A module of [`Launcher::with_reporters`] has written this.
     TestReport(Vec<u8>),
     /// The program has started.
     Started {

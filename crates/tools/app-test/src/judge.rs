@@ -45,7 +45,7 @@ pub(crate) use baseline::Baseline;
 use facts::Facts;
 pub(crate) use names::{LONGEST_ID_MESSAGE, failed_checks};
 use record::Record;
-pub(crate) use rules::NOTHING_TO_COPE;
+pub(crate) use rules::{NOTHING_TO_COPE, RAN_TWICE};
 
 /// Makes a control run; `None` if it could not be judged.
 pub(crate) type Control<'a> = &'a mut dyn FnMut(&Scenario) -> Option<Observed>;

@@ -260,8 +260,12 @@ impl Kind {
 
     fn is_matched_by(&self, call: &Call<'_>) -> bool {
         let fits = |pattern: &String| {
-            let arguments = call.command.words().skip(1).filter(|_| call.keys().next().is_none());
-            call.keys().chain(arguments).any(|word| matches_glob(pattern.as_bytes(), word))
+            let matches = |word| matches_glob(pattern.as_bytes(), word);
+            if call.keys().next().is_some() {
+                call.keys().any(matches)
+            } else {
+                call.command.words().skip(1).any(matches)
+            }
         };
         call.command.is(0, &self.name)
             && self.script().is_none_or(|script| call.command.word(1) == Some(script.as_bytes()))

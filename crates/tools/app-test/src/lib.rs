@@ -44,4 +44,4 @@ pub use result::{Failure, InjectionResult, Outcome, Results};
 pub use runs::{Extent, Runner};
 pub use schedule::{Budget, Job, Schedule};
 pub use setup::SetupProblem;
-pub use suite::{AfterFailure, CommandKind, Watch, reporter_source, with_runner_options};
+pub use suite::{AfterFailure, CommandKind, PYTEST_REPORTER, Watch, reporter_source, with_runner_options};

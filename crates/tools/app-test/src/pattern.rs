@@ -41,9 +41,9 @@ fn masked(text: &str, mask: char) -> String {
             // `user7` keeps its name, but a hash that begins with letters does not.
             let (name, number) = word.split_at(word.iter().take_while(|it| it.is_ascii_lowercase()).count());
             let is_name = name.len() > 2 && !name.iter().all(char::is_ascii_hexdigit);
-            pattern.extend(
-                name.iter().filter(|_| is_name && !is_token && number.iter().all(char::is_ascii_digit)),
-            );
+            if is_name && !is_token && number.iter().all(char::is_ascii_digit) {
+                pattern.extend(name);
+            }
             pattern.push(mask);
             after_mask = Some(pattern.len());
         }

@@ -17,7 +17,7 @@ mod outline;
 mod saved;
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, OnceLock};
+use std::sync::OnceLock;
 
 use rcsim_observe::summary::NodeSummary;
 use rcsim_observe::{Application, Summary};
@@ -31,8 +31,8 @@ use crate::fault::{Dose, Fault, append_entry};
 use crate::flaky::Flakiness;
 use crate::judge::Baseline;
 use crate::kinds::{self, Call, Kind};
-use crate::suite::Suite;
 use aim::Surroundings;
+use early_ends::EarlyEnds;
 use limits::Limits;
 pub use limits::servers_beside;
 pub use outline::Outline;
@@ -82,8 +82,7 @@ pub struct Search {
     /// The scenario of a saved finding, which stands for the only injection.
     saved: Option<Scenario>,
     outline: Outline,
-    /// With the number of its results that each injection needs; `None` stands for the whole command.
-    suite: Option<(Arc<Suite>, Vec<Option<usize>>)>,
+    suite: Option<EarlyEnds>,
 }
 
 /// A kind of request of one application.

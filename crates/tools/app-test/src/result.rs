@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
+use crate::judge::RAN_TWICE;
+
 /// By the index of the injection.
 pub type Results = BTreeMap<usize, InjectionResult>;
 
@@ -74,6 +76,8 @@ pub struct Failure {
     pub(crate) evidence: Option<String>,
     /// The text of the scenario that repeats it.
     pub scenario: String,
+    /// Whether it comes from a run that went on after a failed test, although the others of its search did not.
+    pub needs_whole_run: bool,
     /// Only in results of rcsim 0.5: whether that is a control run, which loses no write.
     pub(crate) keeps_writes: bool,
     /// Only in results of rcsim 0.5: whether no control run has shown that a loss is the cause.
@@ -159,9 +163,9 @@ impl InjectionResult {
 }
 
 impl Failure {
-    /// Whether it is about harm that the record shows. No test was skipped in such a run.
-    pub fn is_about_harm(&self) -> bool {
-        self.harm.is_some()
+    /// Whether it is about harm that later tests might have undone. None can undo that a write has run twice.
+    pub(crate) fn may_be_unfinished_work(&self) -> bool {
+        self.harm.is_some() && self.rule.as_deref() != Some(RAN_TWICE)
     }
 
     /// The longest name that is known of its test.
@@ -190,6 +194,7 @@ impl Failure {
             "evidence": self.evidence,
             "scenario": self.scenario,
             "repeats": self.repeats,
+            "needs_whole_run": self.needs_whole_run,
             "keeps_writes": self.keeps_writes,
             "unchecked": self.is_unchecked,
         })
@@ -216,6 +221,7 @@ impl Failure {
             requests: texts(&json["requests"])?,
             evidence: text("evidence"),
             scenario: text("scenario")?,
+            needs_whole_run: json["needs_whole_run"] == true,
             keeps_writes: json["keeps_writes"] == true,
             is_unchecked: json["unchecked"] == true,
             repeats: json["repeats"].as_bool(),

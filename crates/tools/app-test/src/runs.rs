@@ -62,15 +62,21 @@ impl Search {
     ) -> (InjectionResult, Option<Observed>) {
         let (result, run) = self.run_once(index, extent, runner);
         let report = run.as_ref().map(|it| TestReport::of(&it.summary)).unwrap_or_default();
-        let has_harm = |result: &InjectionResult| result.failure().is_some_and(Failure::is_about_harm);
         // What looks like harm or a hang may only be work that was left to the skipped tests.
-        if report.is_stopped() && (has_harm(&result) || report.is_stuck()) {
-            let (whole_result, whole_run) = self.run_once(index, &Extent::Unstopped, runner);
-            if has_harm(&result) || has_harm(&whole_result) {
-                return (whole_result, whole_run);
-            }
+        let is_doubtful = result.failure().is_some_and(Failure::may_be_unfinished_work);
+        if !report.is_stopped() || !(is_doubtful || report.is_stuck() || self.gets_all_tests(index)) {
+            return (result, run);
         }
-        (result, run)
+        let (mut whole_result, whole_run) = self.run_once(index, &Extent::Unstopped, runner);
+        let hangs = whole_run.as_ref().is_some_and(|it| it.ending.is_hang());
+        let mut shows_harm = false;
+        if let InjectionResult::Failed(failure) = &mut whole_result {
+            failure.needs_whole_run = true;
+            // A failed test often leaves a connection open, which keeps its runner alive and is no bug.
+            let is_only_left_open = hangs && failure.outcome.is_bug() && !report.is_stuck();
+            shows_harm = failure.harm.is_some() && !is_only_left_open;
+        }
+        if is_doubtful || shows_harm { (whole_result, whole_run) } else { (result, run) }
     }
 
     fn run_once(

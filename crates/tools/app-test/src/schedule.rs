@@ -16,6 +16,10 @@ const RUNS_OF_CONFIRMATION: u32 = 2;
 /// A replay is a whole run that keeps all its events, and then their page.
 const RUNS_OF_REPLAY: u32 = 2;
 
+/// Confirmations get at most the budget divided by these: before the main commands have met every fault, and later.
+const SHARE_DURING_OPENING: u32 = 5;
+const SHARE_AFTER_OPENING: u32 = 2;
+
 /// The real time of a search.
 #[derive(Clone, Copy, Debug)]
 pub struct Budget {
@@ -43,6 +47,8 @@ pub struct Schedule<'a> {
     accepted: &'a Accepted,
     budget: Budget,
     missing: VecDeque<usize>,
+    /// For each injection, whether it belongs to the opening. Those come first in `missing`.
+    opening: Vec<bool>,
     running: BTreeSet<usize>,
     /// The injections with an accepted failure. Matching the lines anew for each job would take too long.
     accepted_indexes: BTreeSet<usize>,
@@ -91,6 +97,7 @@ impl<'a> Schedule<'a> {
             accepted,
             budget,
             missing: due.iter().copied().filter(|index| !results.contains_key(index)).collect(),
+            opening: search.opening(),
             running: BTreeSet::new(),
             accepted_indexes: BTreeSet::new(),
             unconfirmed: None,
@@ -157,9 +164,11 @@ impl<'a> Schedule<'a> {
         self.unconfirmed(results);
     }
 
-    /// Whether the new findings need the rest of the budget. They get at most half of it.
+    /// Whether the new findings need the rest of the budget, as far as that is within their share.
     fn is_short_of_time(&mut self, results: &Results, elapsed: Duration) -> bool {
-        if elapsed < self.budget.length / 2 {
+        let is_in_opening = self.missing.front().is_some_and(|index| self.opening[*index]);
+        let share = if is_in_opening { SHARE_DURING_OPENING } else { SHARE_AFTER_OPENING };
+        if elapsed < self.budget.length - self.budget.length / share {
             return false;
         }
         let unconfirmed = self.unconfirmed(results);
@@ -227,6 +236,7 @@ mod tests {
         let budget = Budget { length: Duration::from_secs(seconds), plain_run: second, jobs: 1 };
         let mut results = Results::new();
         let mut schedule = Schedule::new(&search, &search.order()[..16], &results, &accepted, budget);
+        schedule.opening.fill(false);
         prepare(&mut schedule);
         let mut elapsed = Duration::ZERO;
         let mut letters = String::new();
@@ -253,6 +263,18 @@ mod tests {
         assert_eq!(jobs(14, ""), "i".repeat(8) + "ccc");
         assert_eq!(jobs(4, ""), "iicc");
         assert_eq!(jobs(0, ""), "");
+    }
+
+    #[test]
+    fn until_the_main_commands_have_met_every_fault_confirmations_get_only_a_fifth_of_the_budget() {
+        let with_opening = |length: usize| {
+            jobs_after(10, "", &|schedule| {
+                schedule.missing.iter().take(length).for_each(|index| schedule.opening[*index] = true);
+            })
+        };
+        assert_eq!(with_opening(0), "i".repeat(5) + "ccc");
+        assert_eq!(with_opening(6), "i".repeat(6) + "ccc");
+        assert_eq!(with_opening(16), "i".repeat(8) + "cc");
     }
 
     #[test]

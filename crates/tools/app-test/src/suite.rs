@@ -7,7 +7,7 @@
 //! |---|---|
 //! | `options` | the options that make a runner print each result, and stop at a failure |
 //! | `progress` | reads the results and their times |
-//! | `report` | reads the same, and the failures, from the reporter that Jest and Mocha get |
+//! | `report` | reads the same, and the failures, from the reporter that Jest, Mocha and pytest get |
 //! | `watch` | follows the output of a run with a fault |
 
 mod options;
@@ -26,7 +26,7 @@ use options::IN_BAND;
 pub use options::{CommandKind, with_runner_options};
 pub(crate) use progress::marks_failed_test;
 pub(crate) use report::TestReport;
-pub use report::{AfterFailure, reporter_source};
+pub use report::{AfterFailure, PYTEST_REPORTER, reporter_source};
 pub use watch::Watch;
 
 /// The tests as they have passed without faults.
@@ -47,7 +47,7 @@ enum Runner {
     Vitest,
     Go,
     Cargo,
-    /// Jest or Mocha with rcsim's reporter. What they print is then ignored.
+    /// Jest, Mocha or pytest with rcsim's reporter. What they print is then ignored.
     Reporting,
     /// It prints a result for each file, so a file counts as one test.
     Jest,
@@ -88,8 +88,8 @@ impl Suite {
         }
     }
 
-    fn reported(report: &TestReport) -> Option<Suite> {
-        // The reporter itself ends the runner after a failure, and leaves the rest to a script.
+    pub(crate) fn reported(report: &TestReport) -> Option<Suite> {
+        // The runner ends by itself after a failure, and the rest is left to a script.
         let tests = report.passed_tests()?;
         Some(Suite { runner: Runner::Reporting, tests, output: String::new(), is_failure_final: false })
     }
@@ -119,6 +119,16 @@ impl Suite {
         let has_late_teardown = matches!(self.runner, Runner::Pytest | Runner::Mocha | Runner::Unittest);
         let count = last.max(next) + 1 + usize::from(has_late_teardown);
         (count < self.tests.len()).then_some(count)
+    }
+
+    /// Whether a test begins after this time.
+    pub(crate) fn has_test_after(&self, at_ns: u64) -> bool {
+        self.tests.last().is_some_and(|test| test.earliest_ns > at_ns)
+    }
+
+    /// Whether its results come from a reporter, and not from the output.
+    pub(crate) fn is_reported(&self) -> bool {
+        self.runner == Runner::Reporting
     }
 
     /// Whether the next test has begun when a failure ends the run.

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use rcsim_app_test::{Accepted, FailOn, Outline, Report, Results, RunLimit};
 use rcsim_report::shell;
 
+use super::add_whole_runs;
 use super::page::{Page, Rerun};
 use crate::exit::{CommandError, Exit};
 use crate::input::arguments::{ExploreFormat, MergeArguments, TestArguments};
@@ -140,7 +141,11 @@ impl Output {
         // The scenario of a repeat is the user's input, and has been saved before.
         for finding in report.findings.iter_mut().filter(|it| !it.is_accepted && !outline.is_repeat()) {
             let path = self.failures.join(&finding.file_name);
-            let words = repeat.iter().map(|word| word.clone().unwrap_or_else(|| path.display().to_string()));
+            let mut repeat = repeat.to_vec();
+            if finding.failure.needs_whole_run {
+                add_whole_runs(&mut repeat);
+            }
+            let words = repeat.into_iter().map(|word| word.unwrap_or_else(|| path.display().to_string()));
             match Destination::for_scenario(&path).and_then(|file| file.write(&finding.failure.scenario)) {
                 Ok(()) => finding.command = shell::command(&Vec::from_iter(words)),
                 Err(error) => written = Err(error),

@@ -108,7 +108,7 @@ impl Rerun<'_> {
                     other => other,
                 })?;
         // A runner's reporter can shift the times of a run, so the replay has the same one as the finding.
-        let launcher = simulated::launcher(!self.arguments.whole_runs && !finding.failure.is_about_harm());
+        let launcher = simulated::launcher(!self.arguments.whole_runs && !finding.failure.needs_whole_run);
         let servers = self.binaries.servers_for(&scenario)?.with_programs(launcher);
         let options = Options { keep: Keep::All, ..Options::seeded(seed) };
         let mut recording = Recording::of(&scenario);

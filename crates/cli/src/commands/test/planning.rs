@@ -19,6 +19,8 @@ use crate::stopwatch::Stopwatch;
 pub(super) const PROGRESS: &str = "running without faults";
 const ONLY_NODES: &str = "only Redis runs inside the simulation, so for another service, even one of a Compose file, \
                           start that yourself and use --real-time";
+/// A test runner alone starts in less time than this.
+const SLOW_START_UP: Duration = Duration::from_secs(5);
 
 pub(super) struct Planned {
     pub(super) search: Search,
@@ -37,6 +39,19 @@ impl Planned {
             )
         })
     }
+}
+
+/// `None` unless the command spends much of a whole run before it connects.
+pub(super) fn note_on_start_up(start_up: Option<Duration>, plain_run: Duration) -> Option<String> {
+    let start_up = start_up?;
+    (start_up >= SLOW_START_UP && start_up >= plain_run / 3).then(|| {
+        format!(
+            "{} of the {} s of a whole run pass before the command connects, and each confirmation spends them again; if \
+             it lints or compiles first, do that beforehand, and give rcsim only the test runner",
+            start_up.as_secs(),
+            plain_run.as_secs()
+        )
+    })
 }
 
 pub(super) fn plan(
@@ -162,4 +177,18 @@ fn with_output(message: String, calm: &Observed) -> CommandError {
     let output = Secrets::of(&calm.summary).masked(calm.ending.output().unwrap_or(&output));
     let mut lines = Vec::from_iter(without_colours(&output).lines().map(str::to_owned));
     CommandError::Detailed(message, lines.split_off(lines.len().saturating_sub(LAST_LINES)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_start_up_is_noted_if_it_is_long_and_much_of_the_run() {
+        let note = |start_up, whole| {
+            note_on_start_up(Some(Duration::from_secs(start_up)), Duration::from_secs(whole))
+        };
+        assert!(note(20, 45).unwrap().starts_with("20 of the 45 s"));
+        assert_eq!([note(2, 3), note(10, 45)], [None, None]);
+    }
 }

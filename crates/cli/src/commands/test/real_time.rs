@@ -105,10 +105,9 @@ impl<'a> RealTime<'a> {
         }
         let has_exited = child.has_exited();
         let at_ns = now_ns(gateway);
-        let ended = child
-            .end()
-            .filter(|_| has_exited)
-            .map(|it| ProgramEnd { at_ns, status: it.code().unwrap_or(128) });
+        let end = child.end().map(|it| ProgramEnd { at_ns, status: it.code().unwrap_or(128) });
+        // The status of a command that had to be killed says nothing.
+        let ended = if has_exited { end } else { None };
         output.extend(
             std::iter::from_fn(|| printed.recv_timeout(OUTPUT_LIMIT).ok()).map(|said| Said { at_ns, ..said }),
         );

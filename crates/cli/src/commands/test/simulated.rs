@@ -1,9 +1,12 @@
 //! Runs the command of `rcsim test` inside the simulation.
 
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
-use rcsim_app_test::{Abilities, AfterFailure, Backend, Ending, Extent, Observed, Watch, reporter_source};
-use rcsim_processes::{Launcher, Written};
+use rcsim_app_test::{
+    Abilities, AfterFailure, Backend, Ending, Extent, Observed, PYTEST_REPORTER, Watch, reporter_source,
+};
+use rcsim_processes::{Launcher, Reporters, Written};
 use rcsim_runner::{Options, Servers};
 use rcsim_scenario::{ActionKind, Entry, Scenario, Span};
 
@@ -146,15 +149,22 @@ impl Venue for Simulated<'_> {
         self.arguments.parallel.jobs()
     }
 
+    fn start_up_time(&self) -> Option<Duration> {
+        self.branches.as_ref()?.time_to_first_connection()
+    }
+
     fn lacks_services(&self) -> bool {
         self.is_from_compose
     }
 }
 
-/// Starts the command with the reporter for Jest and Mocha.
+/// Starts the command with the reporters for Jest, Mocha and pytest.
 pub(super) fn launcher(stops_at_failure: bool) -> Arc<dyn Launcher> {
     let after_failure = if stops_at_failure { AfterFailure::Stop } else { AfterFailure::Continue };
-    program_inputs::launcher().with_reporter(&reporter_source(after_failure))
+    program_inputs::launcher().with_reporters(Reporters {
+        node: reporter_source(after_failure),
+        pytest: PYTEST_REPORTER.to_owned(),
+    })
 }
 
 fn is_command(entry: &Entry) -> bool {

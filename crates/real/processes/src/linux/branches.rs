@@ -32,6 +32,7 @@ pub(super) struct Trunks {
     snapshots: Mutex<Snapshots>,
     /// Whether a replay has failed. All programs then start anew.
     has_failed: AtomicBool,
+    time_to_first_connection: OnceLock<Duration>,
 }
 
 struct Trunk {
@@ -70,6 +71,11 @@ impl Trunks {
             Arc::new(Trunk { number: all.len(), invocation: invocation.clone(), steps: OnceLock::new() });
         all.push(Arc::clone(&trunk));
         Some(Box::new(Recorder::new(self, trunk, server)))
+    }
+
+    /// In real time, from the start of the first trunk that has connected.
+    pub(super) fn time_to_first_connection(&self) -> Option<Duration> {
+        self.time_to_first_connection.get().copied()
     }
 
     /// A process in the state of the trunk after this many steps.

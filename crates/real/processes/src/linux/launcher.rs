@@ -8,11 +8,12 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{self, Path, PathBuf};
 use std::sync::mpsc::Sender;
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 use std::{env, fmt};
 
 use rcsim_process_api::{
     BinaryError, BinaryProcess, Dependency, HostFiles, Invocation, Launch, Launcher, LeftFiles,
-    OutputWatcher, Tuning,
+    OutputWatcher, Reporters, Tuning,
 };
 
 use super::branches::Trunks;
@@ -70,7 +71,7 @@ pub(crate) struct Programs {
     collector: Arc<Mutex<Option<Sender<LeftFiles>>>>,
     trunks: Option<Arc<Trunks>>,
     watcher: Option<OutputWatcher>,
-    reporter: Option<Arc<str>>,
+    reporters: Option<Arc<Reporters>>,
 }
 
 /// What a user's program needs beyond its [`Launch`].
@@ -83,8 +84,7 @@ pub(super) struct Surroundings {
     pub(super) files: Arc<MachineFiles>,
     /// The disk that an earlier program has left for this one.
     pub(super) earlier_files: Option<Arc<dyn HostFiles>>,
-    /// The source of the module that Jest and Mocha load.
-    pub(super) reporter: Option<Arc<str>>,
+    pub(super) reporters: Option<Arc<Reporters>>,
     commands: Arc<Mutex<BTreeMap<String, PathBuf>>>,
 }
 
@@ -148,7 +148,7 @@ impl Programs {
             variables: environment(variables)?,
             files: Arc::clone(&self.files),
             earlier_files,
-            reporter: self.reporter.clone(),
+            reporters: self.reporters.clone(),
             commands: Arc::clone(&self.commands),
         };
         surroundings.load_reporter(&arguments);
@@ -188,8 +188,12 @@ impl Launcher for Programs {
         Arc::new(Programs { watcher: Some(watcher), ..self.clone() })
     }
 
-    fn with_reporter(&self, source: &str) -> Arc<dyn Launcher> {
-        Arc::new(Programs { reporter: Some(source.into()), ..self.clone() })
+    fn with_reporters(&self, reporters: Reporters) -> Arc<dyn Launcher> {
+        Arc::new(Programs { reporters: Some(Arc::new(reporters)), ..self.clone() })
+    }
+
+    fn time_to_first_connection(&self) -> Option<Duration> {
+        self.trunks.as_ref()?.time_to_first_connection()
     }
 
     fn send_files_to(&self, collector: Option<Sender<LeftFiles>>) {

@@ -55,7 +55,7 @@ fn take_pytest_file(summaries: &mut Vec<PytestSummary<'_>>, heading: &str) -> Op
 }
 
 /// The test in a heading such as `ERROR at teardown of test_sum[1]`.
-fn pytest_name(heading: &str) -> &str {
+pub(super) fn pytest_name(heading: &str) -> &str {
     let test = heading.split('[').next().unwrap_or(heading);
     test.strip_prefix("ERROR at ").and_then(|it| it.split_once(" of ")).map_or(test, |(_, test)| test)
 }

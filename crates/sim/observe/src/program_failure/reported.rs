@@ -1,9 +1,10 @@
 //! Makes a failure from the fields of a runner's report, in the form that its printed text would give.
 
+use super::names::pytest_name;
 use super::traces::place_among;
 use super::{ProgramFailure, TestAddress, TestRunner, trimmed, without_colours};
 
-/// An error of a test or a hook of Jest or Mocha.
+/// An error of a test or a hook of Jest, Mocha or pytest.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ReportedError {
     /// The runner.
@@ -12,6 +13,8 @@ pub struct ReportedError {
     pub file: Option<String>,
     /// Its suites, and then its own name. It is empty for an error outside of all tests.
     pub names: Vec<String>,
+    /// For pytest, `setup` or `teardown` if a fixture has failed.
+    pub phase: Option<String>,
     /// The error's class; `None` if something else was thrown.
     pub class: Option<String>,
     /// Its code, such as `ERR_ASSERTION`.
@@ -39,9 +42,11 @@ impl ReportedError {
             details.splice(..0, [format!("Expected: {expected}"), format!("Received: {actual}")]);
         }
         let failure = ProgramFailure::saying(&self.line(&first));
-        let name = self.name();
+        let heading = self.name();
+        let name =
+            if self.runner == TestRunner::Pytest { pytest_name(&heading) } else { &heading }.to_owned();
         ProgramFailure {
-            test: Some(name.clone()),
+            test: Some(heading),
             address: TestAddress { runner: self.runner, file: self.file.clone(), name },
             place: place_among(&Vec::from_iter(self.frames.lines())),
             is_assertion: failure.is_assertion || self.is_matcher,
@@ -65,6 +70,10 @@ impl ReportedError {
         match self.runner {
             TestRunner::Jest if self.names.is_empty() => "Test suite failed to run".to_owned(),
             TestRunner::Jest => self.names.join(" › "),
+            TestRunner::Pytest => match &self.phase {
+                Some(phase) => format!("ERROR at {phase} of {}", self.names.join(".")),
+                None => self.names.join("."),
+            },
             _ => self.names.join(" > "),
         }
     }

@@ -73,7 +73,8 @@ pub(super) enum Fact {
     ReplicaWasBehind,
     /// No control run has shown that the command passes if its requests are merely as late as they were here.
     DelayMayBeEnough,
-    /// A request got an error before it succeeded, or the client may have failed commands without sending them.
+    /// A request got an error before it succeeded, or the client may have failed commands without sending them. Or one of
+    /// the four facts above would hold if its request had not come after the failure.
     WasDisturbed,
 }
 
@@ -159,18 +160,33 @@ impl<'r, 'a> Facts<'r, 'a> {
             Fact::OutputIsNoError => record.output.suspicion(),
             Fact::OutputIsCrash => record.output.crash(),
             Fact::SubscriptionIsLost => subscriptions::not_renewed(record),
-            Fact::MissedLostWrite => losses::missed_write(record),
-            Fact::MissedMessage => messages::missed_message(record),
-            Fact::MetExpiry => {
-                expiries::expired_key(record).or_else(|| expiries::lock_of_killed_process(record))
-            }
-            Fact::ReplicaWasBehind => {
-                replicas::unconfirmed_write(record).or_else(|| replicas::stale_read(record))
+            Fact::MissedLostWrite | Fact::MissedMessage | Fact::MetExpiry | Fact::ReplicaWasBehind => {
+                excuses(fact, record).into_iter().find(|it| !record.output.is_too_late(it))
             }
             Fact::DelayMayBeEnough => delays::failure_of_delay(record, self.control),
-            Fact::WasDisturbed => errors::disturbance(record),
+            Fact::WasDisturbed => errors::disturbance(record).or_else(|| late_excuse(record)),
         }
     }
+}
+
+/// What shows one of the facts about what Redis does not guarantee, whenever in the run that was.
+fn excuses<'a>(fact: Fact, record: &Record<'a>) -> Vec<Evidence<'a>> {
+    let all = match fact {
+        Fact::MissedLostWrite => [losses::missed_write(record), None],
+        Fact::MissedMessage => [messages::missed_message(record), None],
+        Fact::MetExpiry => [expiries::expired_key(record), expiries::lock_of_killed_process(record)],
+        Fact::ReplicaWasBehind => [replicas::unconfirmed_write(record), replicas::stale_read(record)],
+        _ => [None, None],
+    };
+    all.into_iter().flatten().collect()
+}
+
+/// One that came after the quoted failure. It may explain another, and the output chooses which is quoted, so no bug is claimed.
+fn late_excuse<'a>(record: &Record<'a>) -> Option<Evidence<'a>> {
+    let facts = [Fact::MissedLostWrite, Fact::MissedMessage, Fact::MetExpiry, Fact::ReplicaWasBehind];
+    let excuse = facts.into_iter().flat_map(|fact| excuses(fact, record)).next()?;
+    let sentence = format!("nothing before this failure explains it; only after it, {}", excuse.sentence);
+    Some(Evidence { sentence, ..excuse })
 }
 
 fn hang<'a>(record: &Record<'a>) -> Evidence<'a> {

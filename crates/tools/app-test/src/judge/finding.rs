@@ -46,14 +46,23 @@ pub(super) fn failure<'a>(rule: &Rule, record: &Record<'a>, facts: &mut Facts<'_
         requests: request_lines(record, &evidence),
         evidence: Some(record.secrets.masked(&sentence(&evidence))),
         scenario: record.run.scenario.to_json(),
+        needs_whole_run: false,
         keeps_writes: false,
         is_unchecked: false,
         repeats: None,
     }
 }
 
-/// The first line of a check in JavaScript may lack the values, which then follow it.
+/// The first line of a check may lack the values, which then follow it.
 fn quote(failure: &ProgramFailure) -> String {
+    // pytest does not know which side was expected, and puts both below an assertion's own message.
+    if failure.address.runner == TestRunner::Pytest
+        && failure.span.is_empty()
+        && let Some(comparison) = failure.details.iter().find(|line| line.starts_with("assert "))
+        && !failure.line.contains(": assert ")
+    {
+        return format!("{}: {comparison}", failure.line);
+    }
     let is_value =
         |line: &&str| (line.starts_with("Expected") || line.starts_with("Received")) && line.contains(": ");
     let values = Vec::from_iter(failure.details.iter().map(String::as_str).take_while(is_value));

@@ -173,7 +173,7 @@ fn former_subjects(record: &Record<'_>) -> BTreeSet<String> {
     let output = &record.output;
     let secrets = &record.secrets;
     let mut failures = Vec::from_iter(output.failures.first().into_iter().chain(output.quoted()).cloned());
-    failures.extend(output.quoted_as_printed().cloned());
+    failures.extend(output.quoted_as_printed().into_iter().chain(output.first_as_printed()).cloned());
     let mut subjects = BTreeSet::new();
     subjects.extend(output.quoted().map(|it| failure_name(it, full_test_name(it, secrets), secrets)));
     if output.failures.iter().all(|it| short_test_name(it, secrets).is_none()) {

@@ -23,8 +23,8 @@ pub(super) struct Output<'a> {
     pub(super) failures: Vec<ProgramFailure>,
     /// The printed form of those that were taken from a report.
     printed: Vec<ProgramFailure>,
-    /// When the report has had its first failure, in ns.
-    reported_ns: Option<u64>,
+    /// The times of those, which are the first of `failures`, in ns.
+    reported_ns: Vec<u64>,
 }
 
 impl<'a> Output<'a> {
@@ -35,10 +35,12 @@ impl<'a> Output<'a> {
         // A script may have ignored the runner's failure, or have tried it again.
         let report =
             if run.ending == Ending::Passed { TestReport::default() } else { TestReport::of(&run.summary) };
-        let reported_ns = report.first_failure_ns();
-        if reported_ns.is_some() {
-            let is_replaced = |it: &ProgramFailure| {
-                it.test.is_none() || matches!(it.address.runner, TestRunner::Jest | TestRunner::Mocha)
+        let reported_ns = report.failures_ns();
+        if !reported_ns.is_empty() {
+            let is_replaced = |it: &ProgramFailure| match it.address.runner {
+                _ if it.test.is_none() => true,
+                TestRunner::Jest | TestRunner::Mocha => report.can_stop(),
+                runner => report.has_runner(runner),
             };
             (printed, failures) = failures.into_iter().partition(is_replaced);
             failures.splice(..0, report.failures());
@@ -65,8 +67,9 @@ impl<'a> Output<'a> {
         let is_suspect =
             |it: &&ProgramFailure| matches!(it.kind(), FailureKind::Assertion | FailureKind::Crash);
         let Some(first) = self.failures.iter().find(is_suspect) else { return self.failures.first() };
-        // pytest and unittest print all errors before the failed checks, so their order says nothing.
-        let is_ordered = !matches!(first.address.runner, TestRunner::Pytest | TestRunner::Other);
+        // pytest and unittest print all errors before the failed checks, so their printed order says nothing.
+        let is_ordered = self.reported_time_ns(first).is_some()
+            || !matches!(first.address.runner, TestRunner::Pytest | TestRunner::Other);
         let is_related = |it: &&ProgramFailure| !is_ordered || it.test.is_none() || it.test == first.test;
         self.failures.iter().filter(is_related).find(|it| it.is_assertion).or(Some(first))
     }
@@ -77,12 +80,26 @@ impl<'a> Output<'a> {
         self.printed.iter().find(|it| it.test.is_some() && it.test == quoted.test)
     }
 
+    /// The first of the failures that a report has replaced.
+    pub(super) fn first_as_printed(&self) -> Option<&ProgramFailure> {
+        self.printed.first()
+    }
+
+    /// Whether the request in this evidence was sent after the quoted failure, and so cannot have caused it.
+    pub(super) fn is_too_late(&self, evidence: &Evidence<'_>) -> bool {
+        let failed_ns = self.quoted().and_then(|it| self.reported_time_ns(it));
+        failed_ns.zip(evidence.witness).is_some_and(|(failed_ns, (_, request))| request.sent_ns > failed_ns)
+    }
+
     /// Why the command may not simply have died of an error; `None` if the output shows just that.
     pub(super) fn suspicion(&self) -> Option<Evidence<'a>> {
         let is_understood = matches!(self.run.ending, Ending::ReturnedError(_))
             || !self.failures.is_empty() && self.of_kind(FailureKind::Unknown).is_none();
-        if self.of_kind(FailureKind::Assertion).is_some() {
-            Some(Evidence::saying("an assertion failed, so check how that error was handled".to_owned()))
+        if let Some(check) = self.of_kind(FailureKind::Assertion) {
+            let is_go = check.place.as_ref().is_some_and(|place| place.contains(".go:"));
+            let doubt =
+                if is_go { "Go prints a returned error like a failed check" } else { "an assertion failed" };
+            Some(Evidence::saying(format!("{doubt}, so check how that error was handled")))
         } else if is_understood {
             self.crash()
         } else {
@@ -135,10 +152,16 @@ impl<'a> Output<'a> {
         self.failures.iter().find(|it| it.kind() == kind)
     }
 
+    /// When one of its failures has occurred, in ns; `None` unless a runner has reported that one.
+    fn reported_time_ns(&self, failure: &ProgramFailure) -> Option<u64> {
+        let position = self.failures.iter().position(|it| std::ptr::eq(it, failure))?;
+        self.reported_ns.get(position).copied()
+    }
+
     /// When the first failure occurred, in ns; `None` if the output does not show that.
     fn time_of_failure_ns(&self) -> Option<u64> {
-        if self.reported_ns.is_some() {
-            return self.reported_ns;
+        if let Some(first_ns) = self.reported_ns.first() {
+            return Some(*first_ns);
         }
         let summary = &self.run.summary;
         let text = self.run.ending.output()?;

@@ -36,6 +36,8 @@ pub(super) const ON_EXPIRY: &str = "on a key that may expire";
 pub(super) const ON_TIMING: &str = "on timing";
 const ON_REPLICA: &str = "on a replica that may be behind";
 
+/// The name of the rule for a second write that has failed no test.
+pub(crate) const RAN_TWICE: &str = "ran-twice";
 /// The name of the last rule.
 pub(crate) const NOTHING_TO_COPE: &str = "nothing-to-cope";
 
@@ -57,7 +59,7 @@ pub(super) const RULES: &[Rule] = &[
     rule("not-followed",       &[RedirectIsIgnored],                        WrongResult,   Subject::Harm),
     rule("ttl-lost",           &[KeyIsLeftWithoutTtl],                      WrongResult,   Subject::Harm),
     rule("ran-twice-failed",   &[Failed, RanTwice, PassesIfItRunsOnce],     WrongResult,   Subject::Failure),
-    rule("ran-twice",          &[RanTwice, LeftOtherData],                  Review,        Subject::Harm),
+    rule(RAN_TWICE,            &[RanTwice, LeftOtherData],                  Review,        Subject::Harm),
     rule("open-redirect",      &[RedirectIsOpenAtTheEnd],                   Review,        Subject::Harm),
 
     rule("went-on",            &[Failed, RequestFailed, WentOn],            Review,        Subject::Failure),

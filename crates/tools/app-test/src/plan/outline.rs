@@ -5,6 +5,9 @@ use serde_json::{Value, json};
 use crate::fault::Fault;
 use crate::result::texts;
 
+/// The files of rcsim 0.5 have no key for early ends, but only an item of `not_tried` that ends like this.
+const EARLY_ENDS_OF_0_5: &str = "(--whole-runs tries it)";
+
 /// What a report needs to know of a search.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Outline {
@@ -17,6 +20,7 @@ pub struct Outline {
     /// The harm that the record of this search cannot show.
     pub(crate) not_judged: Vec<String>,
     pub(crate) is_repeat: bool,
+    pub(crate) has_early_ends: bool,
 }
 
 impl Outline {
@@ -28,6 +32,11 @@ impl Outline {
     /// Whether the search only repeats a saved finding.
     pub fn is_repeat(&self) -> bool {
         self.is_repeat
+    }
+
+    /// Whether some of its runs end before their command does.
+    pub fn has_early_ends(&self) -> bool {
+        self.has_early_ends
     }
 
     /// The faults of an injection as a sentence.
@@ -55,6 +64,7 @@ impl Outline {
             "not_tried": self.not_tried,
             "not_judged": self.not_judged,
             "is_repeat": self.is_repeat,
+            "has_early_ends": self.has_early_ends,
         })
     }
 
@@ -68,11 +78,14 @@ impl Outline {
         let injection =
             |all: &Value| all.as_array().filter(|all| !all.is_empty())?.iter().map(aimed).collect();
         let injections = json["injections"].as_array()?.iter().map(injection).collect::<Option<_>>()?;
+        let not_tried = texts(&json["not_tried"])?;
+        let had_early_ends = || not_tried.iter().any(|item| item.ends_with(EARLY_ENDS_OF_0_5));
         Some(Outline {
+            has_early_ends: json["has_early_ends"].as_bool().unwrap_or_else(had_early_ends),
             requests: json["requests"].as_u64()?,
             kinds,
             injections,
-            not_tried: texts(&json["not_tried"])?,
+            not_tried,
             not_judged: texts(&json["not_judged"]).unwrap_or_default(),
             is_repeat: json["is_repeat"] == true,
         })

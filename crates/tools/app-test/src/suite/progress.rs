@@ -61,7 +61,7 @@ pub(super) fn read(output: &str, printed: &[Said], requests: &[Range<u64>]) -> O
         all.lines.push(Line { text: without_colours(line.trim_end()), start, end: start + line.len() });
     }
     let readings = [
-        (Runner::Pytest, all.pytest().filter(|_| !output.contains('\u{1b}'))),
+        (Runner::Pytest, if output.contains('\u{1b}') { None } else { all.pytest() }),
         (Runner::Node, all.javascript(Runner::Node)),
         (Runner::Vitest, all.javascript(Runner::Vitest)),
         (Runner::Go, all.go()),
@@ -72,7 +72,8 @@ pub(super) fn read(output: &str, printed: &[Said], requests: &[Range<u64>]) -> O
     ];
     let mut found =
         readings.into_iter().filter_map(|(runner, tests)| Some((runner, tests.filter(|it| !it.is_empty())?)));
-    found.next().filter(|_| found.next().is_none())
+    let first = found.next();
+    if found.next().is_none() { first } else { None }
 }
 
 impl Runner {
@@ -311,7 +312,7 @@ fn without_duration<'a>(text: &'a str, end: &str) -> &'a str {
 
 /// A line such as `a.py .F [ 50%]` without its percentage, and the part of it after the file's name.
 fn pytest_progress(line: &str) -> (&str, &str) {
-    let line = line.rsplit_once(" [").filter(|_| line.ends_with("%]")).map_or(line, |it| it.0).trim_end();
+    let line = line.strip_suffix("%]").and_then(|it| it.rsplit_once(" [")).map_or(line, |it| it.0).trim_end();
     (line, line.rsplit_once(".py ").map_or(line, |it| it.1))
 }
 

@@ -1,4 +1,4 @@
-//! Reads the report of Jest and Mocha, which `reporter.cjs` writes as one line of JSON for each event.
+//! Reads the report of Jest, Mocha or pytest, which `reporter.cjs` or `reporter.py` writes as one line of JSON for each event.
 //!
 //! | `event` | Meaning |
 //! |---|---|
@@ -17,6 +17,8 @@ use super::Test;
 use crate::result::texts;
 
 const REPORTER: &str = include_str!("reporter.cjs");
+/// The plugin that pytest has to load. It skips no test.
+pub const PYTEST_REPORTER: &str = include_str!("reporter.py");
 
 /// What a runner does when a test has failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -58,7 +60,7 @@ impl TestReport {
         TestReport { events: applications.flat_map(|it| TestReport::read(&it.test_report).events).collect() }
     }
 
-    pub(super) fn read(lines: &[(u64, Vec<u8>)]) -> TestReport {
+    pub(crate) fn read(lines: &[(u64, Vec<u8>)]) -> TestReport {
         TestReport { events: lines.iter().map(|(at_ns, line)| (*at_ns, Event::read(line))).collect() }
     }
 
@@ -82,8 +84,19 @@ impl TestReport {
         failures
     }
 
-    pub(crate) fn first_failure_ns(&self) -> Option<u64> {
-        self.events.iter().find(|(_, event)| matches!(event, Event::Failed(_))).map(|(at_ns, _)| *at_ns)
+    /// The time of each of those, in ns.
+    pub(crate) fn failures_ns(&self) -> Vec<u64> {
+        let failures = self.events.iter().filter(|(_, event)| matches!(event, Event::Failed(_)));
+        failures.map(|(at_ns, _)| *at_ns).collect()
+    }
+
+    /// Whether it comes from a reporter that skips the tests after a failed one.
+    pub(crate) fn can_stop(&self) -> bool {
+        self.has_runner(TestRunner::Jest) || self.has_runner(TestRunner::Mocha)
+    }
+
+    pub(crate) fn has_runner(&self, runner: TestRunner) -> bool {
+        self.events.iter().any(|(_, event)| *event == Event::Started(runner))
     }
 
     /// Whether the reporter has skipped tests.
@@ -115,12 +128,14 @@ impl Event {
         let text = |key: &str| json[key].as_str().map(str::to_owned);
         match json["event"].as_str() {
             Some("started") if json["runner"] == "jest" => Event::Started(TestRunner::Jest),
+            Some("started") if json["runner"] == "pytest" => Event::Started(TestRunner::Pytest),
             Some("started") => Event::Started(TestRunner::Mocha),
             Some("passed") => Event::Passed(format!("{} {}", json["file"], json["names"])),
             Some("failed") => Event::Failed(Box::new(ReportedError {
                 runner: TestRunner::Other,
                 file: text("file"),
                 names: texts(&json["names"]).unwrap_or_default(),
+                phase: text("phase"),
                 class: text("class"),
                 code: text("code"),
                 message: text("message").unwrap_or_default(),

@@ -127,6 +127,14 @@ impl SearchFolder {
         })
     }
 
+    /// Whether the folder has a search whose user has asked for `--whole-runs`.
+    pub fn was_begun_with_whole_runs(folder: &Path) -> bool {
+        Stored::read(folder).is_ok_and(|stored| {
+            let words = stored.head["repeat"].as_array().into_iter().flatten();
+            words.take_while(|it| *it != "--").any(|it| it == "--whole-runs")
+        })
+    }
+
     /// The program behind its results.
     pub fn program(&self) -> &ProgramRecord {
         &self.program

@@ -1,8 +1,14 @@
 //! The first run of a program, whose steps become a trunk.
 
+#![expect(
+    clippy::disallowed_types,
+    reason = "the time of the start-up is shown to the user, and never goes into a run"
+)]
+
 use std::fmt;
 use std::mem::take;
 use std::sync::{Arc, Mutex};
+use std::time::Instant;
 
 use rcsim_process_api::{
     Awaited, BinaryError, BinaryProcess, Clock, FilesRead, Input, LeftFiles, Output, Query, SocketId, Wait,
@@ -18,6 +24,7 @@ pub(super) struct Recorder {
     trunk: Arc<Trunk>,
     server: Server,
     record: Mutex<Record>,
+    started: Instant,
     has_connected: bool,
 }
 
@@ -29,7 +36,14 @@ struct Record {
 
 impl Recorder {
     pub(super) fn new(trunks: &Arc<Trunks>, trunk: Arc<Trunk>, server: Server) -> Self {
-        Self { trunks: Arc::clone(trunks), trunk, server, record: Mutex::default(), has_connected: false }
+        Self {
+            trunks: Arc::clone(trunks),
+            trunk,
+            server,
+            record: Mutex::default(),
+            started: Instant::now(),
+            has_connected: false,
+        }
     }
 
     /// Returns the number of steps, unless the record has ended.
@@ -64,6 +78,7 @@ impl BinaryProcess for Recorder {
         // Loading is over, and no fault of the cluster can have reached the program.
         if !self.has_connected && new.iter().any(|output| matches!(output, Output::Connect(..))) {
             self.has_connected = true;
+            self.trunks.time_to_first_connection.get_or_init(|| self.started.elapsed());
             position.into_iter().for_each(|position| self.trunks.save(&self.trunk, position, &self.server));
         }
         Ok(wait)

@@ -50,8 +50,8 @@ impl Kernel {
             locks: record_locks::RecordLocks::default(),
             printed: output::Printed::default(),
         });
-        if let Some(source) = &surroundings.reporter {
-            self.add_reporter(source);
+        if let Some(reporters) = &surroundings.reporters {
+            self.add_reporters(reporters);
         }
         self.process_mut().directory.clone_from(&surroundings.directory);
         self.set_first_image(surroundings, launch);

@@ -25,6 +25,7 @@ use rcsim_scenario::{Plan, Scenario, Span};
 use serde_json::json;
 
 use crate::fault::{Dose, Fault, append_entry};
+use crate::suite::{Suite, TestReport};
 use crate::{Abilities, Ending, Observed, Search};
 
 pub(crate) const PASSES: &str = "passed";
@@ -68,6 +69,18 @@ pub(crate) fn observed(faults: &[Fault], record: &str, output: &str) -> Observed
 pub(crate) fn search_of(record: &str) -> Search {
     Search::plan(&Scenario::named("x"), &observed(&[], record, PASSES).summary, &Abilities::default())
         .unwrap()
+}
+
+/// The same for a suite with a report, in which each of these requests has a test of its own.
+pub(crate) fn search_with_tests(record: &str) -> Search {
+    let mut lines = vec![(0, json!({ "event": "started" }).to_string().into_bytes())];
+    for number in 1..=record.split("; ").count() as u64 {
+        let event = json!({ "event": "passed", "names": [number] });
+        lines.push(((1000 * number + 500) * MS, event.to_string().into_bytes()));
+    }
+    let mut search = search_of(record);
+    search.use_suite(Suite::reported(&TestReport::read(&lines)).unwrap());
+    search
 }
 
 #[derive(Default)]

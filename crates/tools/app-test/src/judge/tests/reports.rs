@@ -106,6 +106,82 @@ fn a_run_with_skipped_tests_is_blamed_only_for_harm_that_the_whole_run_has_too()
 }
 
 #[test]
+fn a_second_write_in_a_run_with_skipped_tests_needs_no_whole_run() {
+    let case = case_of("ran-twice");
+    let events = [failed("sums", "Error"), json!({ "event": "stopped" })];
+    let result = records::search_of(case.calm).inject(0, &mut |scenario, extent| {
+        assert!(!matches!(extent, Extent::Unstopped));
+        let is_control = scenario.to_json().contains("control");
+        let record = if is_control { case.control.0 } else { case.record };
+        Ok(reporting(observed(&[case.fault], record, ERROR), "jest", &events, 0))
+    });
+    assert_eq!(rule_of(&result), "ran-twice");
+}
+
+#[test]
+fn one_run_of_each_fault_goes_on_after_a_failed_test_and_shows_harm_but_no_connection_left_open() {
+    let search = records::search_with_tests("GET a = 1; LLEN q = :1; LLEN q = :1; GET b = 1");
+    let count = search.outline().injection_count();
+    let with_all_tests = (0..count).find(|index| search.gets_all_tests(*index)).unwrap();
+    let other = (0..count).find(|index| !search.gets_all_tests(*index)).unwrap();
+    let first = "GET a = reset hit";
+    let broken = format!("{first}{}", "; LLEN q = reset +5000".repeat(4));
+    let events = [failed("sums", "Error"), json!({ "event": "stopped" })];
+    for (index, record, output, rule) in [
+        (with_all_tests, &*broken, ERROR, "errors-go-on"),
+        (with_all_tests, first, HANGS, "gave-up"),
+        (with_all_tests, first, CHECK, "gave-up"),
+        (other, &broken, ERROR, "gave-up"),
+    ] {
+        let result = search.inject(index, &mut |_, extent| match extent {
+            Extent::Unstopped => Ok(observed(&[Reset], record, output)),
+            _ => Ok(reporting(observed(&[Reset], first, ERROR), "mocha", &events, 0)),
+        });
+        assert_eq!(rule_of(&result), rule, "{index}: {record}: {output:?}");
+        assert_eq!(result.failure().unwrap().needs_whole_run, rule == "errors-go-on");
+    }
+}
+
+#[test]
+fn what_happens_only_after_a_test_has_failed_is_not_its_cause() {
+    for (rule, otherwise) in [
+        ("lost-write", "after-retry"),
+        ("missed-message", "after-retry"),
+        // The fault of this case is a pause.
+        ("expired-key", "timing"),
+        ("replica-behind", "after-retry"),
+    ] {
+        let case = case_of(rule);
+        for (failed_ns, expected) in [(1000 * SECOND_NS, rule), (0, otherwise)] {
+            let run = reporting(case.run(), "jest", &[failed("sums", "AssertionError")], failed_ns);
+            let control = observed(&[Reset], case.calm, PASSES);
+            assert_eq!(rule_of(&case.judge(&run, &control, Backend::Model)), expected, "{rule}");
+        }
+    }
+}
+
+#[test]
+fn a_failure_of_pytest_has_the_name_of_its_printed_form_and_its_values() {
+    let event = json!({
+        "event": "failed", "file": "t/test_cart.py", "names": ["TestCart", "test_sum[a.b]"], "phase": "teardown",
+        "class": "AssertionError", "message": "counted twice\nassert 2 == 1",
+        "frames": "at (/p/site-packages/client.py:7)\nat (t/test_cart.py:3)",
+    });
+    let failure = failure_of("nothing-to-cope", "1 error", "pytest", &[event]);
+    assert_eq!(failure.id, "wrong result: t/test_cart.py > TestCart.test_sum: AssertionError: counted twice");
+    assert_eq!(failure.test.as_deref(), Some("ERROR at teardown of TestCart.test_sum[a.b]"));
+    assert_eq!(failure.line, "AssertionError: counted twice: assert 2 == 1");
+    assert_eq!(failure.place.as_deref(), Some("t/test_cart.py:3"));
+}
+
+#[test]
+fn a_message_of_go_is_for_review_but_is_not_called_an_assertion() {
+    let result = failure_in("gave-up", "--- FAIL: TestA (0.00s)\n    a_test.go:23: EOF");
+    assert_eq!(rule_of(&result), "failed-check");
+    assert!(result.failure().unwrap().evidence.as_ref().unwrap().contains("Go prints a returned error"));
+}
+
+#[test]
 fn the_json_of_go_is_read_like_its_text() {
     let lines = ["=== RUN   TestA\n", "    a_test.go:23: ", "EOF\n", "--- FAIL: TestA (0.00s)\n"];
     let events = lines.map(|line| format!("{}\n", json!({ "Action": "output", "Output": line })));
