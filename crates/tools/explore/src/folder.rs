@@ -18,8 +18,8 @@
 //! complete sweep is always identical, regardless of the number of threads and interruptions.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs::{self, File, OpenOptions};
-use std::io::{BufReader, BufWriter, Read, Seek, SeekFrom, Write};
+use std::fs::{self, File};
+use std::io::{BufReader, BufWriter, Read, Write};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -28,28 +28,33 @@ use rcsim_protocol::SharedSort;
 use rcsim_report::shell;
 use thiserror::Error;
 
-use crate::earlier_results::EarlierResults;
 use crate::gate::{Change, ChangeKind, Conclusion, EVIDENCE_FILE};
-use crate::limited::{read_line, read_results, read_text};
-use crate::lock::{LOCK, Lock};
+use crate::limited::{read_results, read_text};
 use crate::outcome::SeedResult;
 use crate::patch::PATCH_FILE;
 use crate::program_record::{ProgramChange, ProgramRecord};
 use crate::signature::Signature;
+use crate::store::{EarlierResults, LOCK, Layout, Line, OtherVersion, Store, StoreError, with_suffix};
 use crate::sweep::{Method, Sweep};
 use crate::sweep_definition::SweepDefinition;
 
 /// Number of failing scenarios that are kept for each signature, those with the smallest seeds.
 const KEPT_PER_SIGNATURE: usize = 10;
 
-pub(crate) const SWEEP: &str = "sweep.json";
-pub(crate) const SCENARIO: &str = "scenario.json";
-pub(crate) const RESULTS: &str = "results.jsonl";
-pub(crate) const SUMMARY: &str = "summary.json";
-pub(crate) const MARKDOWN: &str = "summary.md";
-pub(crate) const PROGRAM: &str = "program-files.json";
+const SWEEP: &str = "sweep.json";
+const SCENARIO: &str = "scenario.json";
+const RESULTS: &str = "results.jsonl";
+const SUMMARY: &str = "summary.json";
+const MARKDOWN: &str = "summary.md";
+const PROGRAM: &str = "program-files.json";
 pub(crate) const FAILURES: &str = "failures";
-pub(crate) const CHANGES: &str = "changes";
+const CHANGES: &str = "changes";
+
+const LAYOUT: Layout = Layout::Folder {
+    results: RESULTS,
+    derived: &[SUMMARY, MARKDOWN, FAILURES, CHANGES, EVIDENCE_FILE, PROGRAM],
+    shared: &[SCENARIO, SWEEP],
+};
 
 /// Why a folder cannot be used.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
@@ -153,6 +158,17 @@ pub enum FolderError {
     },
 }
 
+impl From<StoreError> for FolderError {
+    fn from(error: StoreError) -> FolderError {
+        match error {
+            StoreError::Io { verb, path, error } => io(verb, &path, &error),
+            StoreError::Busy(path) => FolderError::Busy(path),
+            StoreError::OtherVersion(path) => FolderError::Taken(path),
+            StoreError::OtherProgram(path, change) => FolderError::OtherProgram { path, change },
+        }
+    }
+}
+
 /// The command that resumes the sweep in a folder.
 fn to_resume(path: &Path) -> String {
     shell::command(&["rcsim", "explore", "--resume", &path.display().to_string()])
@@ -161,15 +177,7 @@ fn to_resume(path: &Path) -> String {
 /// The folder of a sweep.
 #[derive(Debug)]
 pub struct Folder {
-    path: PathBuf,
-    results: Option<BufWriter<File>>,
-    /// The length of the valid part of the results file.
-    whole: u64,
-    earlier: Option<EarlierResults>,
-    /// What starts the user's program, and what is stored of that program.
-    program: Option<(Arc<dyn Launcher>, ProgramRecord)>,
-    /// The lock, if the folder was opened for writing.
-    _lock: Option<Lock>,
+    store: Store,
 }
 
 impl Folder {
@@ -212,7 +220,7 @@ impl Folder {
             return Err(FolderError::InTheWay(own));
         }
         make(path)?;
-        let lock = Lock::take(path)?;
+        let store = Store::lock(path, LAYOUT, OtherVersion::Refuse)?;
         if path.join(SWEEP).exists() {
             return Err(FolderError::Taken(path.to_owned()));
         }
@@ -220,14 +228,7 @@ impl Folder {
         write(&path.join(RESULTS), "")?;
         // Written last, so that its presence proves that the other files exist.
         write(&path.join(SWEEP), &description.to_json())?;
-        Ok(Folder {
-            path: path.to_owned(),
-            results: None,
-            whole: 0,
-            earlier: None,
-            program: None,
-            _lock: Some(lock),
-        })
+        Ok(Folder { store })
     }
 
     /// Opens the folder of a sweep to resume it, and returns its definition. The folder is locked, because two
@@ -238,22 +239,24 @@ impl Folder {
     /// There is no sweep, another process uses it, or it cannot be read.
     pub fn open(path: &Path) -> Result<(Folder, SweepDefinition), FolderError> {
         Folder::open_to_read(path)?;
-        let lock = Lock::take(path)?;
-        // Read again: the previous owner of the lock may have written to it.
-        let (mut folder, mut description) = Folder::open_to_read(path)?;
-        let mut earlier = None;
-        let is_guided = description.method == Method::Guided;
-        if description.version != crate::VERSION || (is_guided && !folder.has_verdict(&description)?) {
-            earlier = Some(EarlierResults::move_aside(path, &description.version, is_guided)?);
-            if is_guided {
-                description.method = Method::Plain;
-            }
+        let mut folder = Folder { store: Store::lock(path, LAYOUT, OtherVersion::MoveAside)? };
+        // The definition is read again, because the previous owner of the lock may have written to it.
+        let (_, mut description) = Folder::open_to_read(path)?;
+        if description.method != Method::Guided {
+            folder.store.require_version(&description.version, crate::VERSION)?;
+        } else if description.version != crate::VERSION || !folder.has_verdict(&description)? {
+            let version = description.version.clone();
+            let path = with_suffix(&folder.store.path_for_version(&version), "-guided");
+            folder.store.move_aside(EarlierResults { version, is_guided: true, path })?;
+            description.method = Method::Plain;
+        }
+        if folder.earlier().is_some() {
             write(&path.join(RESULTS), "")?;
             crate::VERSION.clone_into(&mut description.version);
-            // Written last: until then the folder belongs to the other version.
+            // This is written last, because until then the folder belongs to the other version.
             write(&path.join(SWEEP), &description.to_json())?;
         }
-        Ok((Folder { earlier, whole: 0, _lock: Some(lock), ..folder }, description))
+        Ok((folder, description))
     }
 
     /// Whether a run has failed, or every seed has a result and [`Folder::finish`] has written its files.
@@ -265,7 +268,7 @@ impl Folder {
             has_failed |= outcome.failed();
         })?;
         Ok(has_failed
-            || (done.len() as u64 == description.seeds.count() && self.path.join(SUMMARY).is_file()))
+            || (done.len() as u64 == description.seeds.count() && self.path().join(SUMMARY).is_file()))
     }
 
     /// Opens the folder of a sweep for reading, even while another process writes to it, and returns its definition.
@@ -278,25 +281,17 @@ impl Folder {
         }
         let description =
             SweepDefinition::read(path, &read(&path.join(SWEEP))?, &read(&path.join(SCENARIO))?)?;
-        let folder = Folder {
-            path: path.to_owned(),
-            results: None,
-            whole: 0,
-            earlier: None,
-            program: None,
-            _lock: None,
-        };
-        Ok((folder, description))
+        Ok((Folder { store: Store::to_read(path, LAYOUT) }, description))
     }
 
     /// The path of the folder.
     pub fn path(&self) -> &Path {
-        &self.path
+        self.store.path()
     }
 
     /// The results of another version that were moved aside when the folder was opened.
     pub fn earlier(&self) -> Option<&EarlierResults> {
-        self.earlier.as_ref()
+        self.store.earlier()
     }
 
     /// The user's program behind the results of a scenario that runs one.
@@ -305,11 +300,11 @@ impl Folder {
     /// Its file cannot be read.
     pub fn program(&self) -> Result<ProgramRecord, FolderError> {
         let Some(text) = self.read_file(PROGRAM)? else {
-            let has_results = fs::metadata(self.path.join(RESULTS)).is_ok_and(|file| file.len() > 0);
+            let has_results = fs::metadata(self.path().join(RESULTS)).is_ok_and(|file| file.len() > 0);
             return Ok(if has_results { ProgramRecord::unknown() } else { ProgramRecord::default() });
         };
         ProgramRecord::from_json(&serde_json::from_str(&text).unwrap_or_default())
-            .ok_or_else(|| damaged(&self.path.join(PROGRAM), "it is not a list of hashes"))
+            .ok_or_else(|| damaged(&self.path().join(PROGRAM), "it is not a list of hashes"))
     }
 
     /// Records the launcher's program with all further results.
@@ -317,12 +312,8 @@ impl Folder {
     /// # Errors
     /// The results so far are those of another program.
     pub fn follow_program(&mut self, launcher: Arc<dyn Launcher>) -> Result<(), FolderError> {
-        let record = self.program()?;
-        record
-            .check(&*launcher)
-            .map_err(|change| FolderError::OtherProgram { path: self.path.clone(), change })?;
-        self.program = Some((launcher, record));
-        Ok(())
+        self.store.program = self.program()?;
+        Ok(self.store.follow_program(launcher)?)
     }
 
     /// Passes every line to `take`, in the order of the file. An incomplete last line, from a sweep that was killed,
@@ -331,24 +322,13 @@ impl Folder {
     /// # Errors
     /// The file cannot be read, or another line is invalid.
     pub fn read(&mut self, take: &mut dyn FnMut(SeedResult)) -> Result<(), FolderError> {
-        let path = self.path.join(RESULTS);
-        let mut reader = BufReader::new(File::open(&path).map_err(|error| io("read", &path, &error))?);
-        self.whole = 0;
-        let mut line = String::new();
-        let mut number = 0_u64;
-        loop {
-            line.clear();
-            number += 1;
-            let length = read_line(&mut reader, &mut line).map_err(|error| io("read", &path, &error))?;
-            if !line.ends_with('\n') {
-                return Ok(());
-            }
-            let outcome = SeedResult::from_line(&line);
-            let outcome = outcome
+        let path = self.store.results_path();
+        self.store.read_lines(&mut |Line { text, number, .. }| {
+            let outcome = SeedResult::from_line(text)
                 .ok_or_else(|| damaged(&path, &format!("line {number} is not the result of a seed")))?;
             take(outcome);
-            self.whole += length as u64;
-        }
+            Ok(())
+        })
     }
 
     /// Appends the result of a run.
@@ -356,25 +336,11 @@ impl Folder {
     /// # Errors
     /// The file cannot be written.
     pub fn append(&mut self, outcome: &SeedResult) -> Result<(), FolderError> {
-        // First, so that a sweep which is killed leaves no result without it.
-        if let Some((launcher, record)) = &mut self.program
-            && !record.update(&**launcher).is_empty()
-        {
-            write_program(&self.path, record)?;
+        // The program is written first, so that a sweep which is killed leaves no result without it.
+        if self.store.new_dependencies().is_some_and(|added| !added.is_empty()) {
+            write_program(self.path(), &self.store.program)?;
         }
-        let path = self.path.join(RESULTS);
-        let fail = |error| io("write", &path, &error);
-        if self.results.is_none() {
-            let mut file = OpenOptions::new().write(true).open(&path).map_err(fail)?;
-            file.set_len(self.whole).and_then(|()| file.seek(SeekFrom::End(0))).map_err(fail)?;
-            self.results = Some(BufWriter::new(file));
-        }
-        let Some(results) = &mut self.results else { unreachable!("it was opened above") };
-        results
-            .write_all(outcome.to_line().as_bytes())
-            .and_then(|()| results.write_all(b"\n"))
-            .map_err(fail)?;
-        results.flush().map_err(fail)
+        Ok(self.store.append(&outcome.to_line())?)
     }
 
     /// Completes the folder after a sweep or a part of it: sorts the lines by seed, and writes the failing scenarios
@@ -388,7 +354,7 @@ impl Folder {
         servers: Option<&rcsim_runner::Servers>,
         summary: &str,
     ) -> Result<(), FolderError> {
-        self.results = None;
+        self.store.stop_writing();
         let mut kept = KeptSeeds::default();
         let mut index = Vec::new();
         self.read_places(&mut |outcome, at, length| {
@@ -402,7 +368,7 @@ impl Folder {
         if let Some(servers) = servers
             && sweep.method != Method::Guided
         {
-            let failures = self.path.join(FAILURES);
+            let failures = self.path().join(FAILURES);
             for seed in kept.seeds() {
                 let plan = sweep.resolved(seed, servers);
                 let plan =
@@ -412,7 +378,7 @@ impl Folder {
             let current = Vec::from_iter(kept.seeds().into_iter().map(|seed| self.scenario_path(seed)));
             remove_outdated(&failures, &["seed"], &current)?;
         }
-        write(&self.path.join(SUMMARY), summary)
+        write(&self.path().join(SUMMARY), summary)
     }
 
     /// Writes a gate's report in Markdown and the scenarios of its changes, in place of the earlier ones.
@@ -421,11 +387,11 @@ impl Folder {
     /// A file cannot be written.
     pub fn keep_changes(&self, conclusion: &Conclusion, markdown: &str) -> Result<(), FolderError> {
         self.write_file(MARKDOWN, markdown)?;
-        let folder = self.path.join(CHANGES);
+        let folder = self.path().join(CHANGES);
         let mut current = Vec::new();
         for change in conclusion.changes.iter().chain(conclusion.shown_differences()) {
             let Some(scenario) = change.scenario() else { continue };
-            let path = Folder::change_path(&self.path, change);
+            let path = Folder::change_path(self.path(), change);
             make(&folder)?;
             write(&path, &scenario.to_json())?;
             current.push(path);
@@ -442,12 +408,12 @@ impl Folder {
 
     /// The text of a further file; `None` if there is none.
     pub(crate) fn read_file(&self, name: &str) -> Result<Option<String>, FolderError> {
-        let path = self.path.join(name);
+        let path = self.path().join(name);
         path.exists().then(|| read_results(&path).map_err(|error| io("read", &path, &error))).transpose()
     }
 
     pub(crate) fn write_file(&self, name: &str, text: &str) -> Result<(), FolderError> {
-        write(&self.path.join(name), text)
+        write(&self.path().join(name), text)
     }
 
     /// Copies the files of `failures/` into another folder.
@@ -459,34 +425,29 @@ impl Folder {
     }
 
     fn keep_scenario(&self, seed: u64, scenario: &str) -> Result<(), FolderError> {
-        make(&self.path.join(FAILURES))?;
+        make(&self.path().join(FAILURES))?;
         write(&self.scenario_path(seed), scenario)
     }
 
     fn scenario_path(&self, seed: u64) -> PathBuf {
-        self.path.join(FAILURES).join(format!("seed-{seed}.json"))
+        self.path().join(FAILURES).join(format!("seed-{seed}.json"))
     }
 
-    /// Like [`Folder::read`], with the position and length of each line.
+    /// Like [`Folder::read`], with the position and length of each line. It passes on nothing after an invalid line.
     fn read_places(&mut self, take: &mut dyn FnMut(SeedResult, u64, u64)) -> Result<(), FolderError> {
-        let path = self.path.join(RESULTS);
-        let mut reader = BufReader::new(File::open(&path).map_err(|error| io("read", &path, &error))?);
-        let mut line = String::new();
-        let mut at = 0;
-        loop {
-            line.clear();
-            let length = read_line(&mut reader, &mut line).map_err(|error| io("read", &path, &error))? as u64;
-            match SeedResult::from_line(&line) {
-                Some(outcome) if line.ends_with('\n') => take(outcome, at, length),
-                _ => return Ok(()),
+        let mut is_valid = true;
+        self.store.read_lines(&mut |line| {
+            match SeedResult::from_line(line.text) {
+                Some(outcome) if is_valid => take(outcome, line.offset, line.text.len() as u64),
+                _ => is_valid = false,
             }
-            at += length;
-        }
+            Ok(())
+        })
     }
 
     fn sort(&mut self, index: &[(u64, u64, u64)]) -> Result<(), FolderError> {
-        let from = self.path.join(RESULTS);
-        let to = draft_of(&self.path.join(RESULTS));
+        let from = self.path().join(RESULTS);
+        let to = draft_of(&self.path().join(RESULTS));
         let mut source = BufReader::new(File::open(&from).map_err(|error| io("read", &from, &error))?);
         let mut sink = BufWriter::new(File::create(&to).map_err(|error| io("write", &to, &error))?);
         let mut line = Vec::new();
@@ -504,7 +465,7 @@ impl Folder {
         // On Windows, not every file system replaces an open file.
         drop(source);
         sink.flush().and_then(|()| fs::rename(&to, &from)).map_err(|error| io("write", &from, &error))?;
-        self.whole = whole;
+        self.store.note_replaced(whole);
         Ok(())
     }
 }

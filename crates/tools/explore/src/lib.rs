@@ -1,5 +1,5 @@
-//! Executes many runs. Each run uses a single thread and is independent of the others; all threads of rcsim are
-//! created here.
+//! Executes many runs and compares their results. Each run uses a single thread and is independent of the others, so the
+//! module `threads` can hand whole runs to worker threads without changing any result.
 //!
 //! **This crate is internal to `rcsim`.** Only the items that `rcsim` re-exports are stable.
 //!
@@ -25,7 +25,8 @@
 //! | [`difference`] | runs two scenarios and finds the first difference |
 //! | [`exhaustive`] | all orders of one election |
 //! | [`model_check`] | all states of a small election, and the replay of its counterexamples |
-//! | [`folder`], [`sweep_definition`], `lock` | the folder of a sweep, to resume it and to keep failing scenarios |
+//! | `store` | the file of results from which a sweep, a comparison or a search is resumed |
+//! | [`folder`], [`sweep_definition`] | the folder of a sweep, to resume it and to keep failing scenarios |
 //! | [`BinaryRecord`], [`FailedRun`] | the server binaries in stored results, and a run that they could not finish |
 //! | [`ProgramRecord`] | the user's program in stored results |
 //! | [`shrink`] | shrinks a scenario while it still shows the same finding |
@@ -37,14 +38,12 @@
 
 pub mod ablation;
 pub mod answer;
-mod appending;
 mod binary_record;
 pub mod bug_trial;
 pub mod compare;
 pub mod coverage;
 pub mod damage;
 pub mod difference;
-pub mod earlier_results;
 pub mod exhaustive;
 mod failed_run;
 pub mod folder;
@@ -54,7 +53,6 @@ pub mod injections;
 pub mod json;
 pub mod judged;
 mod limited;
-mod lock;
 pub mod merge;
 pub mod model_check;
 pub mod omission;
@@ -68,6 +66,7 @@ pub mod shown_bugs;
 pub mod shrink;
 pub mod signature;
 pub mod spread;
+mod store;
 pub mod subject;
 pub mod swarm;
 pub mod sweep;
@@ -79,7 +78,6 @@ mod testing;
 mod threads;
 
 pub use binary_record::BinaryRecord;
-pub use earlier_results::EarlierResults;
 pub use exhaustive::{Exhaustive, NoElection, Searched, ShortestRun};
 pub use failed_run::FailedRun;
 pub use folder::{Folder, FolderError};
@@ -91,6 +89,7 @@ pub use program_record::{ProgramChange, ProgramRecord};
 pub use seeds::{Seeds, SeedsError, Shard, ShardError};
 pub use shrink::{ScenarioSize, Shrink, ShrinkStop, Shrunk};
 pub use signature::{Cause, Signature, signatures};
+pub use store::EarlierResults;
 pub use swarm::{NoNemesis, swarmed};
 pub use sweep::{Control, Method, Progress, Sweep, SweepError, SweepStop, Swept};
 pub use sweep_definition::SweepDefinition;

@@ -5,12 +5,13 @@ use std::path::{Path, PathBuf};
 use rcsim_runner::KnownWeaknesses;
 use serde_json::{Value, json};
 
-use super::results::{definition, read, read_program, version_of, whole_lines};
+use super::results::{definition, read, read_program, version_of};
 use super::{Compared, Comparison, ResultsError, ResultsFile, Variant};
 use crate::binary_record::BinaryRecord;
 use crate::limited::read_results;
 use crate::program_record::ProgramRecord;
 use crate::seeds::Seeds;
+use crate::store::whole_lines;
 
 /// Adds the runs of these files to the file `out`. The seeds of the comparison span all that any part planned or ran.
 /// The parts may come from an earlier version of rcsim, but all from the same.
@@ -53,8 +54,8 @@ pub fn merge(parts: &[PathBuf], out: &Path) -> Result<(Comparison, Compared, Pro
     program.join(file.program().clone()).map_err(|it| other_program(out, it))?;
     join(&mut runs, present.clone(), out)?;
     let mut unwritten = Some(program.clone()).filter(|it| !it.is_empty());
-    for (run, figures) in runs.iter().filter(|(run, _)| !present.contains_key(run)) {
-        file.add_with(*run, figures, unwritten.as_mut().map(std::mem::take))?;
+    for (&(variant, seed), figures) in runs.iter().filter(|(run, _)| !present.contains_key(run)) {
+        file.add_with(variant, seed, figures, unwritten.as_mut().map(std::mem::take))?;
     }
     Ok((whole, runs, program))
 }

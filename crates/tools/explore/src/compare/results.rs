@@ -5,9 +5,8 @@
 //!
 //! The run of a user's program has the key `program`, with the dependencies that no earlier line has.
 
-use std::fs::{File, OpenOptions, TryLockError};
-use std::io::{self, Write};
-use std::path::{Path, PathBuf};
+use std::io;
+use std::path::Path;
 use std::sync::Arc;
 
 use rcsim_process_api::Launcher;
@@ -16,20 +15,14 @@ use thiserror::Error;
 
 use super::merge::plan;
 use super::{Compared, Comparison, RunFigures};
-use crate::appending;
 use crate::binary_record::BinaryRecord;
-use crate::earlier_results::{EarlierResults, name_for};
-use crate::limited::read_open_results;
 use crate::program_record::{ProgramChange, ProgramRecord};
+use crate::store::{EarlierResults, Layout, OtherVersion, Store, StoreError, whole_lines};
 
 /// A file with results.
 #[derive(Debug)]
 pub struct ResultsFile {
-    path: PathBuf,
-    file: File,
-    earlier: Option<EarlierResults>,
-    program: ProgramRecord,
-    launcher: Option<Arc<dyn Launcher>>,
+    store: Store,
 }
 
 /// Why a file cannot be used.
@@ -106,6 +99,20 @@ pub enum ResultsError {
     },
 }
 
+impl From<StoreError> for ResultsError {
+    fn from(error: StoreError) -> ResultsError {
+        let name = |path: &Path| path.display().to_string();
+        match error {
+            StoreError::Io { path, error, .. } => ResultsError::Io { path: name(&path), error },
+            StoreError::Busy(path) => ResultsError::Busy { path: name(&path) },
+            StoreError::OtherVersion(path) => ResultsError::Other { path: name(&path), line: 1 },
+            StoreError::OtherProgram(path, change) => {
+                ResultsError::OtherProgram { path: name(&path), change }
+            }
+        }
+    }
+}
+
 /// What decides the results, apart from the seeds.
 pub(super) fn definition(comparison: &Comparison, version: &str) -> Value {
     let scenario =
@@ -143,45 +150,40 @@ impl ResultsFile {
         comparison: &Comparison,
     ) -> Result<(ResultsFile, Compared), ResultsError> {
         let name = path.display().to_string();
-        let failed = |error| ResultsError::Io { path: name.clone(), error };
-        let mut file = appending::open(path).map_err(failed)?;
-        // Some network file systems have no locks.
-        if matches!(file.try_lock(), Err(TryLockError::WouldBlock)) {
-            return Err(ResultsError::Busy { path: name });
-        }
-        let mut text = read_open_results(&file).map_err(failed)?;
-        let mut earlier = None;
+        let mut store = Store::lock(path, Layout::File, OtherVersion::MoveAside)?;
+        let mut text = store.read_text()?;
         if let Some(other) = version_of(&text).filter(|other| other != version) {
+            // The runs of another comparison are refused, whichever version has made them.
             read(whole_lines(&text), &definition(comparison, &other), &name)?;
-            earlier = Some(copy_aside(path, other, whole_lines(&text))?);
+            store.require_version(&other, version)?;
             text.clear();
         }
         let definition = definition(comparison, version);
         let mut head = definition.clone();
         head["plan"] = plan(comparison);
-        let first_line = format!("{head}\n");
+        let first_line = head.to_string();
         let whole = whole_lines(&text);
         if whole.is_empty() && !first_line.starts_with(&text) {
             return Err(ResultsError::Damaged { path: name, line: 1 });
         }
         let mut done = read(whole, &definition, &name)?;
         done.retain(|(_, seed), _| comparison.seeds.contains(*seed));
-        let program = read_program(whole, comparison, &name)?;
-        appending::continue_at(&mut file, whole.len() as u64).map_err(failed)?;
+        store.program = read_program(whole, comparison, &name)?;
+        store.start_writing()?;
         if whole.is_empty() {
-            file.write_all(first_line.as_bytes()).map_err(failed)?;
+            store.append(&first_line)?;
         }
-        Ok((ResultsFile { path: path.to_owned(), file, earlier, program, launcher: None }, done))
+        Ok((ResultsFile { store }, done))
     }
 
     /// The runs of another version that were moved aside when the file was opened.
     pub fn earlier(&self) -> Option<&EarlierResults> {
-        self.earlier.as_ref()
+        self.store.earlier()
     }
 
     /// The user's program behind the runs.
     pub fn program(&self) -> &ProgramRecord {
-        &self.program
+        &self.store.program
     }
 
     /// Records the launcher's program with all further runs.
@@ -189,10 +191,7 @@ impl ResultsFile {
     /// # Errors
     /// The runs so far are those of another program.
     pub fn follow_program(&mut self, launcher: Arc<dyn Launcher>) -> Result<(), ResultsError> {
-        let path = self.path.display().to_string();
-        self.program.check(&*launcher).map_err(|change| ResultsError::OtherProgram { path, change })?;
-        self.launcher = Some(launcher);
-        Ok(())
+        Ok(self.store.follow_program(launcher)?)
     }
 
     /// Adds a run.
@@ -200,13 +199,15 @@ impl ResultsFile {
     /// # Errors
     /// It cannot be written.
     pub fn add(&mut self, run: (usize, u64), figures: &RunFigures) -> Result<(), ResultsError> {
-        let program = self.launcher.as_deref().map(|launcher| self.program.update(launcher));
-        self.add_with(run, figures, program)
+        let (variant, seed) = run;
+        let program = self.store.new_dependencies();
+        self.add_with(variant, seed, figures, program)
     }
 
     pub(super) fn add_with(
         &mut self,
-        (variant, seed): (usize, u64),
+        variant: usize,
+        seed: u64,
         figures: &RunFigures,
         program: Option<ProgramRecord>,
     ) -> Result<(), ResultsError> {
@@ -214,9 +215,7 @@ impl ResultsFile {
         if let Some(program) = program {
             line["program"] = program.to_json();
         }
-        // In one piece, so that a process that is killed leaves no half line to which another file would be joined.
-        let failed = |error| ResultsError::Io { path: self.path.display().to_string(), error };
-        self.file.write_all(format!("{line}\n").as_bytes()).map_err(failed)
+        Ok(self.store.append(&line.to_string())?)
     }
 }
 
@@ -224,22 +223,6 @@ impl ResultsFile {
 pub(super) fn version_of(text: &str) -> Option<String> {
     let head: Value = serde_json::from_str(text.lines().next()?).ok()?;
     head.get("comparison").and(head["version"].as_str()).map(str::to_owned)
-}
-
-/// Appends the lines to a file that is named after their version, so that an earlier copy is not lost.
-fn copy_aside(path: &Path, version: String, lines: &str) -> Result<EarlierResults, ResultsError> {
-    let mut name = path.as_os_str().to_owned();
-    name.push(format!(".{}", name_for(&version)));
-    let path = PathBuf::from(name);
-    let file = OpenOptions::new().create(true).append(true).open(&path);
-    file.and_then(|mut file| file.write_all(lines.as_bytes()).and_then(|()| file.sync_all()))
-        .map_err(|error| ResultsError::Io { path: path.display().to_string(), error })?;
-    Ok(EarlierResults { version, is_guided: false, path })
-}
-
-/// A process that was killed may have left half a line behind.
-pub(super) fn whole_lines(text: &str) -> &str {
-    text.rfind('\n').map_or("", |end| &text[..=end])
 }
 
 /// Compares the scenarios by their meaning, because earlier releases wrote a plan without its origins.

@@ -1,7 +1,6 @@
 //! The folder of `rcsim test --out`. The first line of its file says what is searched, and every other one is a run.
 
-use std::fs::{self, File};
-use std::io::Write;
+use std::fs;
 use std::path::{Path, PathBuf};
 
 use rcsim_app_test::{InjectionResult, Outline, Results};
@@ -9,32 +8,25 @@ use rcsim_process_api::Launcher;
 use rcsim_scenario::Scenario;
 use serde_json::{Value, json};
 
-use crate::appending;
-use crate::earlier_results::name_for;
 use crate::folder::{FAILURES, FolderError, io};
-use crate::limited::read_results;
-use crate::lock::Lock;
+use crate::store::{Layout, OtherVersion, Store, StoreError, whole_lines};
 use crate::{BinaryRecord, EarlierResults, ProgramRecord, VERSION};
 
 const FILE: &str = "test-runs.jsonl";
+const LAYOUT: Layout = Layout::Folder { results: FILE, derived: &[FAILURES], shared: &[] };
 
 /// A folder that this process adds results to. Errors are messages for the user.
 #[derive(Debug)]
 pub struct SearchFolder {
-    path: PathBuf,
-    file: File,
-    program: ProgramRecord,
-    _lock: Lock,
+    store: Store,
 }
 
 /// The contents of a folder.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 struct Stored {
     head: Value,
     results: Results,
-    program: ProgramRecord,
-    /// In bytes, without the half line that a killed process may have left.
-    length: u64,
+    store: Store,
 }
 
 impl SearchFolder {
@@ -66,22 +58,19 @@ impl SearchFolder {
         launcher: Option<&dyn Launcher>,
     ) -> Result<(SearchFolder, Results), String> {
         let path = Self::file_in(folder);
-        let failed = |error| io("write", &path, &error).to_string();
-        fs::create_dir_all(folder).map_err(failed)?;
-        let lock = lock(folder)?;
-        let mut file = appending::open(&path).map_err(failed)?;
-        let mut stored = Stored::default();
-        if file.metadata().map_err(failed)?.len() == 0 {
-            file.write_all(format!("{head}\n").as_bytes()).map_err(failed)?;
-        } else {
-            stored = Stored::read(folder)?;
-            launcher
-                .map_or(Ok(()), |it| stored.program.check(it))
-                .map_err(|change| other(folder, &change))?;
-            stored.check_same(head, folder)?;
-            appending::continue_at(&mut file, stored.length).map_err(failed)?;
+        fs::create_dir_all(folder).map_err(|error| io("write", &path, &error).to_string())?;
+        let mut store = Store::lock(folder, LAYOUT, OtherVersion::Refuse).map_err(in_words)?;
+        if !fs::metadata(&path).is_ok_and(|file| file.len() > 0) {
+            store.append(&head.to_string()).map_err(in_words)?;
+            return Ok((SearchFolder { store }, Results::default()));
         }
-        Ok((SearchFolder { path, file, program: stored.program, _lock: lock }, stored.results))
+        let mut stored = Stored::of(store)?;
+        if let Some(launcher) = launcher {
+            stored.store.check_program(launcher).map_err(in_words)?;
+        }
+        stored.check_same(head)?;
+        stored.store.start_writing().map_err(in_words)?;
+        Ok((SearchFolder { store: stored.store }, stored.results))
     }
 
     /// Moves the results of another version to a sub-folder, which `merge` can read, so that this version can begin anew.
@@ -89,34 +78,27 @@ impl SearchFolder {
     /// # Errors
     /// The folder is in use, belongs to another command, or cannot be written.
     pub fn move_earlier_aside(folder: &Path, head: &Value) -> Result<Option<EarlierResults>, String> {
-        let _lock = lock(folder)?;
+        let store = Store::lock(folder, LAYOUT, OtherVersion::MoveAside).map_err(in_words)?;
         // A search that was killed before its first line has nothing to keep.
         if fs::metadata(Self::file_in(folder)).is_ok_and(|it| it.len() == 0) {
             return Ok(None);
         }
-        let stored = Stored::read(folder)?;
+        let mut stored = Stored::of(store)?;
         let Some(version) = stored.head["version"].as_str().filter(|it| *it != VERSION) else {
             return Ok(None);
         };
         if command_in(&stored.head) != command_in(head) {
             return Err(other(folder, &"the command differs"));
         }
-        let path = folder.join(name_for(version));
+        let path = stored.store.path_for_version(version);
         if Self::file_in(&path).exists() {
             return Err(format!(
                 "{} has results already; move that folder away, and resume again",
                 path.display()
             ));
         }
-        fs::create_dir_all(&path).map_err(|error| io("make", &path, &error).to_string())?;
-        // The file of results goes last: until then the folder belongs to the other version.
-        for name in [FAILURES, FILE] {
-            let from = folder.join(name);
-            if from.exists() {
-                fs::rename(&from, path.join(name)).map_err(|error| io("move", &from, &error).to_string())?;
-            }
-        }
-        Ok(Some(EarlierResults { version: version.to_owned(), is_guided: false, path }))
+        stored.store.require_version(version, VERSION).map_err(in_words)?;
+        Ok(stored.store.earlier().cloned())
     }
 
     /// Whether the folder has a search in which exactly this command has run, and each time to its end.
@@ -129,7 +111,7 @@ impl SearchFolder {
 
     /// The program behind its results.
     pub fn program(&self) -> &ProgramRecord {
-        &self.program
+        &self.store.program
     }
 
     /// Adds a result, or replaces an earlier one.
@@ -142,7 +124,7 @@ impl SearchFolder {
         result: &InjectionResult,
         launcher: &dyn Launcher,
     ) -> Result<(), String> {
-        let program = self.program.update(launcher);
+        let program = self.store.program.update(launcher);
         self.write(index, result, &program)
     }
 
@@ -154,14 +136,14 @@ impl SearchFolder {
         let mut all = Stored::read(&parts[0])?;
         for part in parts[1..].iter().map(PathBuf::as_path).chain(Self::file_in(out).exists().then_some(out))
         {
-            let more = Stored::read(part)?;
-            more.check_same(&all.head, part)?;
-            all.program.join(more.program).map_err(|change| other(part, &change))?;
+            let mut more = Stored::read(part)?;
+            more.check_same(&all.head)?;
+            all.store.program.join(more.store.program).map_err(|change| other(part, &change))?;
             all.results.extend(more.results);
         }
         let (mut folder, known) = SearchFolder::open(out, &all.head, None)?;
         for (index, result) in all.results.iter().filter(|(index, _)| !known.contains_key(index)) {
-            folder.write(*index, result, &std::mem::take(&mut all.program))?;
+            folder.write(*index, result, &std::mem::take(&mut all.store.program))?;
         }
         let repeat =
             all.head["repeat"].as_array().into_iter().flatten().map(|it| it.as_str().map(str::to_owned));
@@ -175,23 +157,25 @@ impl SearchFolder {
         program: &ProgramRecord,
     ) -> Result<(), String> {
         let line = json!({ "run": index, "result": result.to_json(), "program": program.to_json() });
-        self.file
-            .write_all(format!("{line}\n").as_bytes())
-            .map_err(|error| io("write", &self.path, &error).to_string())
+        self.store.append(&line.to_string()).map_err(in_words)
     }
 }
 
 impl Stored {
     fn read(folder: &Path) -> Result<Stored, String> {
-        let path = SearchFolder::file_in(folder);
-        let text = read_results(&path).map_err(|error| io("read", &path, &error).to_string())?;
-        let text = text.rfind('\n').map_or("", |end| &text[..=end]);
+        Stored::of(Store::to_read(folder, LAYOUT))
+    }
+
+    fn of(mut store: Store) -> Result<Stored, String> {
+        let path = store.results_path();
+        let text = store.read_text().map_err(in_words)?;
         let damaged = |number: usize| {
             format!("{}, line {number}, is no result of rcsim test; choose another folder", path.display())
         };
-        let mut lines = text.lines().map(|line| serde_json::from_str::<Value>(line).unwrap_or_default());
+        let mut lines =
+            whole_lines(&text).lines().map(|line| serde_json::from_str::<Value>(line).unwrap_or_default());
         let mut stored =
-            Stored { head: lines.next().unwrap_or_default(), length: text.len() as u64, ..Stored::default() };
+            Stored { head: lines.next().unwrap_or_default(), results: Results::default(), store };
         let count = Outline::from_json(&stored.head["outline"]).ok_or_else(|| damaged(1))?.injection_count();
         for (line, number) in lines.zip(2..) {
             let index = line["run"].as_u64().filter(|index| *index < count as u64);
@@ -199,38 +183,43 @@ impl Stored {
                 .zip(InjectionResult::from_json(&line["result"]))
                 .zip(ProgramRecord::from_json(&line["program"]));
             let ((index, result), program) = read.ok_or_else(|| damaged(number))?;
-            stored.program.join(program).map_err(|change| other(folder, &change))?;
+            stored.store.program.join(program).map_err(|change| other(stored.store.path(), &change))?;
             stored.results.insert(index as usize, result);
         }
         Ok(stored)
     }
 
-    fn check_same(&self, head: &Value, folder: &Path) -> Result<(), String> {
+    /// Checks that the results belong to the search with this head.
+    fn check_same(&mut self, head: &Value) -> Result<(), String> {
+        if command_in(&self.head) != command_in(head) {
+            return Err(other(self.store.path(), &"the command differs"));
+        }
+        let [stored, wanted] = [&self.head, head].map(|it| it["version"].as_str().unwrap_or_default());
+        self.store.require_version(stored, wanted).map_err(in_words)?;
         let parts = [
-            ("version", "the version of rcsim differs"),
             ("scenario", "the scenario, the seed or the command differs"),
             ("binaries", "the servers differ"),
             ("outline", "the program's requests differ"),
         ];
-        if command_in(&self.head) != command_in(head) {
-            return Err(other(folder, &"the command differs"));
+        match parts.iter().find(|(key, _)| self.head[key] != head[key]) {
+            Some((_, why)) => Err(other(self.store.path(), why)),
+            None => Ok(()),
         }
-        parts
-            .iter()
-            .find(|(key, _)| self.head[key] != head[key])
-            .map_or(Ok(()), |(_, why)| Err(other(folder, why)))
     }
 }
 
-fn lock(folder: &Path) -> Result<Lock, String> {
-    Lock::take(folder).map_err(|error| match error {
-        FolderError::Busy(_) => format!(
+/// The message for the user of `rcsim test`.
+fn in_words(error: StoreError) -> String {
+    match error {
+        StoreError::Io { .. } => FolderError::from(error).to_string(),
+        StoreError::Busy(folder) => format!(
             "another rcsim process is working in {0}: wait until it ends, or stop it; then repeat this command with \
              --resume {0}",
             folder.display()
         ),
-        _ => error.to_string(),
-    })
+        StoreError::OtherVersion(folder) => other(&folder, &"the version of rcsim differs"),
+        StoreError::OtherProgram(folder, change) => other(&folder, &change),
+    }
 }
 
 /// The user's command. In real time it is not in the scenario.
