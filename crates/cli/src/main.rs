@@ -34,7 +34,7 @@ mod interrupt;
 mod output;
 mod stopwatch;
 
-/// Faster than that of the system for small objects, and it asks for huge pages, which large clusters need.
+/// mimalloc is faster than the system's allocator for small objects, and asks for huge pages, which large clusters need.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
@@ -49,6 +49,7 @@ fn main() -> ExitCode {
     failure::guarded(&terminal, || start(&arguments, &terminal)).into()
 }
 
+/// Calls the module of the command that the user has typed.
 fn start(arguments: &Arguments, terminal: &Terminal) -> Result<Exit, CommandError> {
     match &arguments.command {
         None => first_run::first_run(terminal),

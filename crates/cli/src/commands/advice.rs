@@ -10,7 +10,8 @@ use crate::output::terminal::Terminal;
 /// Adds the tried changes to a finished run of this source, if it has lost anything.
 pub(crate) fn add(
     run: &mut Summary,
-    (source, common): (&ScenarioSource, &ScenarioArguments),
+    source: &ScenarioSource,
+    common: &ScenarioArguments,
     options: &Options,
     servers: &Servers,
     go_on: &dyn Fn() -> bool,

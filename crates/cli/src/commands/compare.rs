@@ -1,5 +1,7 @@
 //! `rcsim compare`: the same seeds with other settings, versions or server binaries, side by side.
 
+use std::path::Path;
+
 use rcsim_explore::compare::{Compared, Comparison, PageCommands, ResultsFile, Variant};
 use rcsim_explore::{EarlierResults, RunConclusion, Seeds, VERSION};
 use rcsim_observe::Verdict;
@@ -35,23 +37,7 @@ pub(crate) fn compare(arguments: &CompareArguments, terminal: &Terminal) -> Resu
     let (mut file, mut done) = match &arguments.out {
         None => (None, Compared::new()),
         Some(path) => {
-            let (mut file, mut done) = ResultsFile::open(path, &whole).map_err(|error| because(&error))?;
-            if let Some(EarlierResults { version, path, .. }) = file.earlier() {
-                terminal.note(&format!(
-                    "rcsim {version} began this comparison; runs of {VERSION} may differ, so every seed runs again; \
-                     the old results are in {}",
-                    path.display()
-                ));
-            }
-            if let Some(variant) = whole.variants.iter().find(|it| it.scenario.runs_programs()) {
-                file.follow_program(program_inputs::launcher()).map_err(|error| because(&error))?;
-                program_inputs::accept_stored(file.program(), &variant.scenario, path, terminal)?;
-            }
-            done.retain(|(_, seed), _| comparison.seeds.contains(*seed));
-            if !done.is_empty() {
-                let runs_are = agreeing(done.len(), "run is", "runs are");
-                terminal.note(&format!("resuming: {} {runs_are} already in {}", done.len(), path.display()));
-            }
+            let (file, done) = resume(path, &whole, comparison.seeds, terminal)?;
             (Some(file), done)
         }
     };
@@ -72,7 +58,8 @@ pub(crate) fn compare(arguments: &CompareArguments, terminal: &Terminal) -> Resu
     if let Err(run) = ran {
         let again = reproduction::of_compared(
             arguments,
-            (&comparison, &servers),
+            &comparison,
+            &servers,
             &comparison.variants[run.variant],
             run.seed,
         );
@@ -82,7 +69,7 @@ pub(crate) fn compare(arguments: &CompareArguments, terminal: &Terminal) -> Resu
         let commands = PageCommands {
             again: reproduction::of_comparison(arguments, whole.seeds.first()),
             of_run: &|variant, seed| {
-                reproduction::of_compared(arguments, (&comparison, &servers), variant, seed)
+                reproduction::of_compared(arguments, &comparison, &servers, variant, seed)
             },
         };
         page.write(&comparison.page(&done, &commands))?;
@@ -100,6 +87,33 @@ pub(crate) fn compare(arguments: &CompareArguments, terminal: &Terminal) -> Resu
         return Ok(Exit::Interrupted);
     }
     Ok(Exit::Done)
+}
+
+/// Opens the file of results, and returns the runs that it already has for these seeds.
+fn resume(
+    path: &Path,
+    whole: &Comparison,
+    seeds: Seeds,
+    terminal: &Terminal,
+) -> Result<(ResultsFile, Compared), CommandError> {
+    let (mut file, mut done) = ResultsFile::open(path, whole).map_err(|error| because(&error))?;
+    if let Some(EarlierResults { version, path, .. }) = file.earlier() {
+        terminal.note(&format!(
+            "rcsim {version} began this comparison; runs of {VERSION} may differ, so every seed runs again; \
+             the old results are in {}",
+            path.display()
+        ));
+    }
+    if let Some(variant) = whole.variants.iter().find(|it| it.scenario.runs_programs()) {
+        file.follow_program(program_inputs::launcher()).map_err(|error| because(&error))?;
+        program_inputs::accept_stored(file.program(), &variant.scenario, path, terminal)?;
+    }
+    done.retain(|(_, seed), _| seeds.contains(*seed));
+    if !done.is_empty() {
+        let runs_are = agreeing(done.len(), "run is", "runs are");
+        terminal.note(&format!("resuming: {} {runs_are} already in {}", done.len(), path.display()));
+    }
+    Ok((file, done))
 }
 
 /// Merges the files of the parts of a comparison, and prints the table.
@@ -163,29 +177,7 @@ fn comparison(
         &arguments.common.compose,
         terminal,
     )?;
-    let mut varied: Vec<(String, Vec<String>)> = Vec::new();
-    for (path, values) in &arguments.vary {
-        let values = listed_values(values);
-        match varied.iter_mut().find(|(known, _)| known == path) {
-            Some((_, known)) => known.extend(values),
-            None => varied.push((path.clone(), values)),
-        }
-    }
-    let count = varied.iter().fold(1_usize, |count, (_, values)| count.saturating_mul(values.len()));
-    if count > MOST_VARIANTS {
-        let message = format!("{count} combinations are too many: at most {MOST_VARIANTS} are compared");
-        return Err(CommandError::Message(message));
-    }
-    let mut combinations: Vec<Vec<(String, String)>> = vec![Vec::new()];
-    for (path, values) in &varied {
-        let with = |known: &Vec<(String, String)>, value: &String| {
-            known.iter().cloned().chain([(path.clone(), value.clone())]).collect()
-        };
-        combinations = combinations
-            .iter()
-            .flat_map(|known| values.iter().map(move |value| with(known, value)))
-            .collect();
-    }
+    let combinations = combinations(arguments)?;
     let mut first = 1;
     let mut warnings = source::ShownWarnings::new();
     let mut scenarios = Vec::new();
@@ -224,6 +216,34 @@ fn comparison(
         },
         servers,
     ))
+}
+
+/// Every combination of the values of `--vary`, each as a list of paths with their values.
+fn combinations(arguments: &CompareArguments) -> Result<Vec<Vec<(String, String)>>, CommandError> {
+    let mut varied: Vec<(String, Vec<String>)> = Vec::new();
+    for (path, values) in &arguments.vary {
+        let values = listed_values(values);
+        match varied.iter_mut().find(|(known, _)| known == path) {
+            Some((_, known)) => known.extend(values),
+            None => varied.push((path.clone(), values)),
+        }
+    }
+    let count = varied.iter().fold(1_usize, |count, (_, values)| count.saturating_mul(values.len()));
+    if count > MOST_VARIANTS {
+        let message = format!("{count} combinations are too many: at most {MOST_VARIANTS} are compared");
+        return Err(CommandError::Message(message));
+    }
+    let mut combinations: Vec<Vec<(String, String)>> = vec![Vec::new()];
+    for (path, values) in &varied {
+        let with = |known: &Vec<(String, String)>, value: &String| {
+            known.iter().cloned().chain([(path.clone(), value.clone())]).collect()
+        };
+        combinations = combinations
+            .iter()
+            .flat_map(|known| values.iter().map(move |value| with(known, value)))
+            .collect();
+    }
+    Ok(combinations)
 }
 
 /// A row must not carry the name of a release that was not simulated.

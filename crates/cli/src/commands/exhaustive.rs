@@ -10,6 +10,7 @@ use rcsim_report::checks::CheckSummary;
 use rcsim_report::{Plain, shell};
 use rcsim_scenario::Scenario;
 
+use crate::commands::explore::SweepOutput;
 use crate::exit::{CommandError, Exit};
 use crate::input::arguments::{ExploreArguments, ExploreFormat};
 use crate::input::source;
@@ -21,16 +22,7 @@ use crate::output::terminal::{Ansi, Terminal};
 
 /// Searches, and prints what was found.
 pub(crate) fn search(arguments: &ExploreArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
-    if !arguments.servers.choices.is_empty() {
-        let why = "--exhaustive cannot run server binaries, because it delays single timers inside a node; leave out \
-                   --server, or search with --seeds instead";
-        return Err(CommandError::Message(why.to_owned()));
-    }
-    if arguments.scenario.is_none() && arguments.common.compose.files.is_empty() {
-        let why = "--exhaustive needs a scenario with an election, such as library/two-candidates-three-voters; \
-                   `rcsim model-check` searches without one";
-        return Err(CommandError::Message(why.to_owned()));
-    }
+    check_arguments(arguments)?;
     let source = source::find(arguments.scenario.as_deref())?;
     let (scenario, seed) = source::scenario(&source, &arguments.common, terminal)?;
     let name = scenario.name.clone();
@@ -60,13 +52,49 @@ pub(crate) fn search(arguments: &ExploreArguments, terminal: &Terminal) -> Resul
         Some(folder) => write(&searched, folder)?,
         None => BTreeMap::new(),
     };
+    print(
+        &searched,
+        &name,
+        &files,
+        &SweepOutput { format: arguments.format, file: source.file(), terminal },
+    )?;
+    if searched.stop == SweepStop::Interrupted {
+        terminal.interrupted("the report covers the runs that had finished");
+        return Ok(Exit::Interrupted);
+    }
+    Ok(Exit::of(searched.gravest))
+}
+
+/// Refuses the options that an exhaustive search cannot follow.
+fn check_arguments(arguments: &ExploreArguments) -> Result<(), CommandError> {
+    if !arguments.servers.choices.is_empty() {
+        let why = "--exhaustive cannot run server binaries, because it delays single timers inside a node; leave out \
+                   --server, or search with --seeds instead";
+        return Err(CommandError::Message(why.to_owned()));
+    }
+    if arguments.scenario.is_none() && arguments.common.compose.files.is_empty() {
+        let why = "--exhaustive needs a scenario with an election, such as library/two-candidates-three-voters; \
+                   `rcsim model-check` searches without one";
+        return Err(CommandError::Message(why.to_owned()));
+    }
+    Ok(())
+}
+
+/// Prints the report. `files` has the saved scenario of each finding.
+fn print(
+    searched: &Searched,
+    name: &str,
+    files: &BTreeMap<Signature, PathBuf>,
+    output: &SweepOutput<'_>,
+) -> Result<(), CommandError> {
+    let SweepOutput { format, terminal, .. } = *output;
     let command = |signature: &Signature| {
         Some(shell::command(&["rcsim", "run", &files.get(signature)?.display().to_string()]))
     };
-    match arguments.format {
-        ExploreFormat::Json => terminal.exact(&format!("{}\n", searched.to_json(&name)))?,
+    match format {
+        ExploreFormat::Json => terminal.exact(&format!("{}\n", searched.to_json(name)))?,
         ExploreFormat::Human => {
-            terminal.result(&searched.human(&name, &command, &Ansi))?;
+            terminal.result(&searched.human(name, &command, &Ansi))?;
             if files.is_empty() && !searched.findings.is_empty() {
                 terminal.note("add --out FOLDER to save the simplest run of each finding as a scenario");
             }
@@ -79,18 +107,14 @@ pub(crate) fn search(arguments: &ExploreArguments, terminal: &Terminal) -> Resul
                 answer: vec![line.clone()],
                 line,
                 has_concerns: searched.unjudged.is_some(),
-                report: searched.human(&name, &command, &Plain),
+                report: searched.human(name, &command, &Plain),
             };
-            let check = checks::of_run("every order".to_owned(), source.file(), verdict, summary);
-            let is_junit = arguments.format == ExploreFormat::Junit;
-            terminal.exact(&checks::written(is_junit, &name, &[check]))?;
+            let check = checks::of_run("every order".to_owned(), output.file.clone(), verdict, summary);
+            let is_junit = format == ExploreFormat::Junit;
+            terminal.exact(&checks::written(is_junit, name, &[check]))?;
         }
     }
-    if searched.stop == SweepStop::Interrupted {
-        terminal.interrupted("the report covers the runs that had finished");
-        return Ok(Exit::Interrupted);
-    }
-    Ok(Exit::of(searched.gravest))
+    Ok(())
 }
 
 pub(crate) fn make_empty_folder(folder: &Path) -> Result<(), CommandError> {

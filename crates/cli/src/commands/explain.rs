@@ -47,14 +47,15 @@ pub(crate) fn explain(arguments: &ExplainArguments, terminal: &Terminal) -> Resu
     if arguments.event.is_none() && arguments.reruns != Some(0) && terminal.level.is_some() {
         crate::commands::advice::add(
             &mut observed.summary,
-            (&source, &arguments.common),
+            &source,
+            &arguments.common,
             &options,
             &servers,
             &go_on,
         );
     }
     let run = &observed.summary;
-    let reruns = Omissions::new((&scenario, &options, &servers), run, arguments.reruns, &go_on)?;
+    let reruns = Omissions::new(&scenario, &options, &servers, run, arguments.reruns, &go_on)?;
     let recorded = observed.recorded();
     let answer =
         go_on().then(|| answer(arguments, &scenario, &options, recorded, &reruns, terminal)).transpose()?;

@@ -29,6 +29,14 @@ use crate::output::sweep_page::SweepPage;
 use crate::output::terminal::{Ansi, Terminal};
 use crate::output::{checks, reproduction, used_files};
 
+/// How the results of a sweep, a gate or an exhaustive search are printed.
+pub(crate) struct SweepOutput<'a> {
+    pub(crate) format: ExploreFormat,
+    /// The file of the scenario, to which annotations refer.
+    pub(crate) file: Option<String>,
+    pub(crate) terminal: &'a Terminal,
+}
+
 /// Runs or resumes a sweep, and prints the results.
 pub(crate) fn explore(arguments: &ExploreArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
     if arguments.exhaustive {
@@ -52,15 +60,17 @@ pub(crate) fn explore(arguments: &ExploreArguments, terminal: &Terminal) -> Resu
     let budget = arguments.budget.map(|budget| Duration::from_nanos(budget.as_nanos()));
     let control = Control { jobs, budget, interrupted };
     let file = arguments.scenario.clone().filter(|name| Path::new(name).is_file());
+    let output = SweepOutput { format: arguments.format, file, terminal };
     if description.is_gate() {
-        let mut gated = gate::run(arguments, (&description, &builds), &control, folder.as_mut(), terminal)?;
+        let mut gated = gate::run(arguments, &description, &builds, &control, folder.as_mut(), terminal)?;
         coverage.finish(&mut gated.swept, folder.as_ref())?;
         return gate::finish(
-            (&description, &gated),
-            (&arguments.builds(), Some(&builds.patched)),
+            &description,
+            &gated,
+            &arguments.builds(),
+            Some(&builds.patched),
             folder,
-            (arguments.format, file),
-            terminal,
+            &output,
         );
     }
     let servers = builds.patched;
@@ -76,15 +86,9 @@ pub(crate) fn explore(arguments: &ExploreArguments, terminal: &Terminal) -> Resu
     };
     meter.finish(&swept, jobs);
     coverage.finish(&mut swept, folder.as_ref())?;
-    let written = page.write((&description, &swept), (&arguments.servers, Some(&servers)), folder.as_ref());
-    finish(
-        (&description, &swept),
-        (&arguments.servers, Some(&servers)),
-        folder,
-        (arguments.format, file),
-        terminal,
-    )
-    .and_then(|exit| written.map(|()| exit))
+    let written = page.write(&description, &swept, &arguments.servers, Some(&servers), folder.as_ref());
+    finish(&description, &swept, &arguments.servers, Some(&servers), folder, &output)
+        .and_then(|exit| written.map(|()| exit))
 }
 
 /// Merges the parts of a sweep, and prints the results.
@@ -131,16 +135,16 @@ pub(crate) fn merge(arguments: &MergeArguments, terminal: &Terminal) -> Result<E
         terminal
             .note(&format!("rcsim {version} made these runs; with {VERSION} the same seeds may give others"));
     }
-    let format = (arguments.format, None);
+    let output = SweepOutput { format: arguments.format, file: None, terminal };
     if description.is_gate() {
         let gated = rcsim_explore::gate::merge(&arguments.parts, &mut folder, swept).map_err(because)?;
-        return gate::finish((&description, &gated), (&builds, None), Some(folder), format, terminal);
+        return gate::finish(&description, &gated, &builds, None, Some(folder), &output);
     }
     let model = (is_current && description.binaries.is_empty()).then(Servers::default);
     // A merge starts no program, so its page cannot repeat the run of one.
     let for_page = if runs_programs { None } else { model.as_ref() };
-    let written = page.write((&description, &swept), (&builds.servers, for_page), Some(&folder));
-    finish((&description, &swept), (&builds.servers, model.as_ref()), Some(folder), format, terminal)
+    let written = page.write(&description, &swept, &builds.servers, for_page, Some(&folder));
+    finish(&description, &swept, &builds.servers, model.as_ref(), Some(folder), &output)
         .and_then(|exit| written.map(|()| exit))
 }
 
@@ -153,13 +157,15 @@ fn accept_program(folder: &Folder, sweep: &SweepDefinition, terminal: &Terminal)
     )
 }
 
-/// Completes the folder, prints the results, and returns the verdict. Annotations are about the file.
+/// Completes the folder, prints the results, and returns the verdict. `opened` are the servers that can
+/// generate the plan of a seed again.
 fn finish(
-    (description, swept): (&SweepDefinition, &Swept),
-    (servers, opened): (&ServerArguments, Option<&Servers>),
+    description: &SweepDefinition,
+    swept: &Swept,
+    servers: &ServerArguments,
+    opened: Option<&Servers>,
     mut folder: Option<Folder>,
-    (format, file): (ExploreFormat, Option<String>),
-    terminal: &Terminal,
+    output: &SweepOutput<'_>,
 ) -> Result<Exit, CommandError> {
     if let Some(folder) = &mut folder {
         let sweep = description.sweep().map_err(because)?;
@@ -168,11 +174,11 @@ fn finish(
         let summary = json::to_json(description, swept, &command).to_string();
         folder.finish(&sweep, opened, &summary).map_err(because)?;
     }
-    print((format, file), description, swept, servers, folder.as_ref(), terminal)?;
+    print(description, swept, servers, folder.as_ref(), output)?;
     if swept.stop == SweepStop::Interrupted {
         let resume =
             folder.map(|folder| reproduction::of_resuming(description, folder.path(), &servers.words()));
-        return Ok(interrupted(resume, terminal));
+        return Ok(interrupted(resume, output.terminal));
     }
     Ok(Exit::of(swept.ended()))
 }
@@ -325,13 +331,13 @@ fn check_same_binaries(
 }
 
 fn print(
-    (format, file): (ExploreFormat, Option<String>),
     description: &SweepDefinition,
     swept: &Swept,
     servers: &ServerArguments,
     folder: Option<&Folder>,
-    terminal: &Terminal,
+    output: &SweepOutput<'_>,
 ) -> Result<(), CommandError> {
+    let SweepOutput { format, ref file, terminal } = *output;
     let command = |seed| reproduction::of_seed(description, servers, folder.map(Folder::path), seed);
     if let Some(folder) = folder {
         terminal.note(&format!("results and failing scenarios are in {}", folder.path().display()));
@@ -351,7 +357,7 @@ fn print(
         }
         ExploreFormat::Junit | ExploreFormat::Github => {
             let summary = human::check_summary(description, swept, &about);
-            let mut checks = checks::of_sweep((description, swept), &command, file.clone(), summary);
+            let mut checks = checks::of_sweep(description, swept, &command, file.clone(), summary);
             let is_junit = format == ExploreFormat::Junit;
             let unjudged = swept.tally.judgements.unjudged().into_iter();
             checks.extend(

@@ -7,7 +7,7 @@ use rcsim_explore::{Control, Folder, SweepDefinition, SweepStop};
 use rcsim_protocol::phrases::counted;
 use rcsim_runner::Servers;
 
-use crate::commands::explore::because;
+use crate::commands::explore::{SweepOutput, because};
 use crate::exit::{CommandError, Exit};
 use crate::input::arguments::{BuildArguments, ExploreArguments, ExploreFormat};
 use crate::output::progress::ProgressDisplay;
@@ -17,7 +17,8 @@ use crate::output::{checks, reproduction};
 /// Runs or resumes a gate.
 pub(crate) fn run(
     arguments: &ExploreArguments,
-    (definition, builds): (&SweepDefinition, &Builds),
+    definition: &SweepDefinition,
+    builds: &Builds,
     control: &Control<'_>,
     folder: Option<&mut Folder>,
     terminal: &Terminal,
@@ -28,7 +29,7 @@ pub(crate) fn run(
     let gate = Gate { sweep, stops_at_first: arguments.fail_fast, shrink_runs: arguments.shrink_runs };
     let mut show = |progress: GateProgress<'_>, wall: Duration| match progress {
         GateProgress::Searching { pairs, trials } => {
-            meter.show_text((pairs, all), wall, counted(trials, "trial"))
+            meter.show_text(pairs, all, wall, counted(trials, "trial"))
         }
         GateProgress::Confirmed(mark) => {
             meter.note(&format!(
@@ -43,7 +44,7 @@ pub(crate) fn run(
     };
     let gated = gate.run(builds, control, folder, &mut show).map_err(|error| match &error {
         GateError::CannotRun { seed, side, .. } => {
-            let again = reproduction::of_plan(definition, (&arguments.builds(), *side), (*seed, *seed), None);
+            let again = reproduction::of_plan(definition, &arguments.builds(), *side, *seed, *seed, None);
             CommandError::from_lines(&format!("{error}\nto repeat it: {again}"))
         }
         GateError::Folder(error) => because(error),
@@ -52,25 +53,33 @@ pub(crate) fn run(
     Ok(gated)
 }
 
-/// Completes the folder, prints the results, and returns the verdict. Annotations are about the file.
+/// Completes the folder, prints the results, and returns the verdict.
 pub(crate) fn finish(
-    (definition, gated): (&SweepDefinition, &Gated),
-    (builds, patched): (&BuildArguments, Option<&Servers>),
+    definition: &SweepDefinition,
+    gated: &Gated,
+    builds: &BuildArguments,
+    patched: Option<&Servers>,
     mut folder: Option<Folder>,
-    (format, file): (ExploreFormat, Option<String>),
-    terminal: &Terminal,
+    output: &SweepOutput<'_>,
 ) -> Result<Exit, CommandError> {
+    let SweepOutput { format, ref file, terminal } = *output;
     let sweep = definition.sweep().map_err(because)?;
     let path = folder.as_ref().map(|folder| folder.path().to_owned());
-    let of_seed = |seed, side| reproduction::of_plan(definition, (builds, side), (seed, seed), None);
+    let of_seed = |seed, side| reproduction::of_plan(definition, builds, side, seed, seed, None);
     let of_change = |change: &Change, side| {
         let is_shrunk = change.reproducer.as_ref().is_some_and(|it| it.runs > 0);
         let file = path.as_deref().map(|path| Folder::change_path(path, change));
         let file = file.or_else(|| is_shrunk.then(|| change.file_name().into()));
         // Only a gate can cut the plan again.
         if change.mark.needs_a_gate() || change.is_cut && file.is_none() {
-            let seeds = (change.seed, change.run_seed);
-            return reproduction::of_pair(definition, builds, seeds, change.scenario(), file.as_deref());
+            return reproduction::of_pair(
+                definition,
+                builds,
+                change.seed,
+                change.run_seed,
+                change.scenario(),
+                file.as_deref(),
+            );
         }
         match file.zip(change.scenario()) {
             Some((file, scenario)) => {
@@ -78,8 +87,10 @@ pub(crate) fn finish(
             }
             None => reproduction::of_plan(
                 definition,
-                (builds, side),
-                (change.seed, change.run_seed),
+                builds,
+                side,
+                change.seed,
+                change.run_seed,
                 change.scenario(),
             ),
         }

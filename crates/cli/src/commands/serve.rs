@@ -21,9 +21,10 @@ use rcsim_report::json::finding;
 use rcsim_report::ndjson::event_to_json;
 use rcsim_report::unjudged::outcomes_json;
 use rcsim_report::{Interest, VerdictText, narrate, narration, sentence};
-use rcsim_scenario::Vocabulary;
+use rcsim_scenario::{Scenario, Vocabulary};
 use serde_json::{Value, json};
 
+use crate::commands::explore::because;
 use crate::exit::{CommandError, Exit};
 use crate::input::arguments::{ServeArguments, ServeFormat, StartDate};
 use crate::input::input_line;
@@ -73,23 +74,7 @@ pub(crate) fn serve(arguments: &ServeArguments, terminal: &Terminal) -> Result<E
         terminal.note(compose_cluster::NOTE);
     }
     let mut ports_file = PortsFile::new(arguments.ports_file.as_deref())?;
-    let mut pace = Pace::times(arguments.speed);
-    match arguments.date {
-        Some(StartDate::Machine) => pace = pace.with_machine_date(),
-        Some(date) => pace = pace.with_real_date(date == StartDate::Real),
-        None => {}
-    }
-    let message = |error: rcsim_gateway::GatewayError| CommandError::Message(error.to_string());
-    file_limit::raise();
-    let first = SocketAddr::new(arguments.bind, arguments.port);
-    let opened = match arguments.announce.clone() {
-        Some(announcement) => Gateway::open_announcing(&scenario, seed, first, announcement, pace),
-        None => Gateway::open_at(&scenario, seed, first, pace),
-    };
-    let mut gateway = opened.map_err(message)?;
-    if arguments.bus {
-        gateway = gateway.with_bus().map_err(message)?;
-    }
+    let mut gateway = open(arguments, &scenario, seed)?;
     let mut output = Output::start(terminal, arguments.format == ServeFormat::Json);
     if output.is_json {
         output.line(&gateway.description());
@@ -104,7 +89,7 @@ pub(crate) fn serve(arguments: &ServeArguments, terminal: &Terminal) -> Result<E
     while !interrupted.load(Ordering::Relaxed) {
         watchdog.note_turn();
         ports_file.write_when_ready(&gateway)?;
-        gateway.turn().map_err(message)?;
+        gateway.turn().map_err(because)?;
         match typed.try_recv() {
             Ok(Ok(line)) if ["q", "quit", "exit"].contains(&line.trim()) => break,
             Ok(Ok(line)) => execute_line(&line, &mut gateway, &mut output),
@@ -128,6 +113,35 @@ pub(crate) fn serve(arguments: &ServeArguments, terminal: &Terminal) -> Result<E
         print_new(news, gateway.simulation(), &mut printed, terminal.level, &mut output);
     }
     watchdog.note_judging();
+    print_last_notes(&mut gateway, &mut output);
+    let verdict = gravest.max(judge(gateway.into_simulation(), &mut output));
+    output.finish();
+    Ok(Exit::Judged(verdict))
+}
+
+/// Opens the ports of the cluster, with the speed and the date that the user has chosen.
+fn open(arguments: &ServeArguments, scenario: &Scenario, seed: u64) -> Result<Gateway, CommandError> {
+    let mut pace = Pace::times(arguments.speed);
+    match arguments.date {
+        Some(StartDate::Machine) => pace = pace.with_machine_date(),
+        Some(date) => pace = pace.with_real_date(date == StartDate::Real),
+        None => {}
+    }
+    file_limit::raise();
+    let first = SocketAddr::new(arguments.bind, arguments.port);
+    let opened = match arguments.announce.clone() {
+        Some(announcement) => Gateway::open_announcing(scenario, seed, first, announcement, pace),
+        None => Gateway::open_at(scenario, seed, first, pace),
+    };
+    let mut gateway = opened.map_err(because)?;
+    if arguments.bus {
+        gateway = gateway.with_bus().map_err(because)?;
+    }
+    Ok(gateway)
+}
+
+/// Tells the user at the end if real clients have lost writes, or have met no fault.
+fn print_last_notes(gateway: &mut Gateway, output: &mut Output) {
     if let Some(first) = gateway.lost_writes().unwrap_or_default().first() {
         let key = String::from_utf8_lossy(&first.key);
         output.note(format!(
@@ -138,9 +152,6 @@ pub(crate) fn serve(arguments: &ServeArguments, terminal: &Terminal) -> Result<E
     if gateway.warnings().contains(&Warning::NoFaultMet) {
         output.note(Warning::NoFaultMet.to_string());
     }
-    let verdict = gravest.max(judge(gateway.into_simulation(), &mut output));
-    output.finish();
-    Ok(Exit::Judged(verdict))
 }
 
 /// The default cluster as a scenario, so that `--set` can change it.

@@ -111,8 +111,13 @@ fn keeping_regression(
     terminal: &Terminal,
 ) -> Result<Smallest, CommandError> {
     let pulse = Spinner::new("shrinking", terminal);
-    let goal = (arguments.finding.as_deref(), arguments.runs);
-    let shrunk = match builds.shrink(scenario, goal, go_on, &mut progress_notes(&pulse)) {
+    let shrunk = match builds.shrink(
+        scenario,
+        arguments.finding.as_deref(),
+        arguments.runs,
+        go_on,
+        &mut progress_notes(&pulse),
+    ) {
         Err(Unshrinkable::Interrupted) => return Ok(None),
         shrunk => shrunk.map_err(|error| CommandError::from_lines(&error.to_string()))?,
     };

@@ -51,7 +51,8 @@ pub(crate) fn skipped(name: String, file: Option<String>, why: String) -> Check 
 
 /// The findings of a sweep, and how it ended if that is another failure.
 pub(crate) fn of_sweep(
-    (description, swept): (&SweepDefinition, &Swept),
+    description: &SweepDefinition,
+    swept: &Swept,
     command: &dyn Fn(u64) -> String,
     file: Option<String>,
     summary: CheckSummary,

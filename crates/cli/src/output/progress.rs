@@ -47,11 +47,11 @@ impl<'a> ProgressDisplay<'a> {
             counted(progress.situations, "situation"),
             rate(progress.fresh, progress.wall)
         );
-        self.show_text((progress.done, progress.all), progress.wall, text);
+        self.show_text(progress.done, progress.all, progress.wall, text);
     }
 
     /// Shows how many of all seeds are done after this time, with a text.
-    pub(crate) fn show_text(&mut self, (done, all): (u64, u64), wall: Duration, text: String) {
+    pub(crate) fn show_text(&mut self, done: u64, all: u64, wall: Duration, text: String) {
         if let Some(bar) = &self.bar {
             bar.set_position(done);
             bar.set_message(text);

@@ -113,7 +113,8 @@ pub(crate) fn of_comparison(arguments: &CompareArguments, first_seed: u64) -> St
 /// The command that shows one run of a comparison. `opened` has the servers of each variant.
 pub(crate) fn of_compared(
     arguments: &CompareArguments,
-    (comparison, opened): (&Comparison, &[Servers]),
+    comparison: &Comparison,
+    opened: &[Servers],
     variant: &Variant,
     seed: u64,
 ) -> String {
@@ -183,8 +184,10 @@ pub(crate) fn of_seed(
 /// The command that runs the plan of one seed of a gate on one side, with a seed that may be another.
 pub(crate) fn of_plan(
     description: &SweepDefinition,
-    (builds, side): (&BuildArguments, Side),
-    (seed, run_seed): (u64, u64),
+    builds: &BuildArguments,
+    side: Side,
+    seed: u64,
+    run_seed: u64,
     plan: Option<&Scenario>,
 ) -> String {
     let servers = builds.of(side);
@@ -201,7 +204,8 @@ pub(crate) fn of_plan(
 pub(crate) fn of_pair(
     description: &SweepDefinition,
     builds: &BuildArguments,
-    (seed, run_seed): (u64, u64),
+    seed: u64,
+    run_seed: u64,
     plan: Option<&Scenario>,
     file: Option<&Path>,
 ) -> String {
@@ -361,14 +365,14 @@ mod tests {
         let builds = BuildArguments { servers, baseline: Some(choice("./base")) };
         let shrunk = Scenario { seed: Some(2), ..Scenario::named("x") };
         assert_eq!(
-            of_pair(&definition, &builds, (7, 8), Some(&shrunk), Some(Path::new("small.json"))),
+            of_pair(&definition, &builds, 7, 8, Some(&shrunk), Some(Path::new("small.json"))),
             "rcsim explore small.json --server ./patched --baseline ./base --seed 2 --seeds 1"
         );
         let expected = concat!(
             "rcsim plan my.json --server ./patched --baseline ./base --seed 7 | ",
             "rcsim explore - --server ./patched --baseline ./base --seed 8 --seeds 1"
         );
-        assert_eq!(of_pair(&definition, &builds, (7, 8), None, None), expected);
+        assert_eq!(of_pair(&definition, &builds, 7, 8, None, None), expected);
     }
 
     #[test]

@@ -27,8 +27,10 @@ impl SweepPage {
     /// Writes the page. `opened` are the servers that can repeat a run.
     pub(crate) fn write(
         self,
-        (description, swept): (&SweepDefinition, &Swept),
-        (servers, opened): (&ServerArguments, Option<&Servers>),
+        description: &SweepDefinition,
+        swept: &Swept,
+        servers: &ServerArguments,
+        opened: Option<&Servers>,
         folder: Option<&Folder>,
     ) -> Result<(), CommandError> {
         let Some(destination) = self.0 else { return Ok(()) };

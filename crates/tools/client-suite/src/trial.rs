@@ -40,7 +40,7 @@ use cluster::Cluster;
 use data::TAGS;
 use lane::Lane;
 use load::Load;
-use log::seconds;
+use log::{Log, seconds};
 use recovery::Recovery;
 use session::{Session, Stop};
 use traffic::{Rules, Traffic};
@@ -92,29 +92,20 @@ pub(crate) fn run(
     let is_reused = process.is_used();
     let last_test = std::mem::replace(&mut process.last_test, test.name());
     let session = Session::new(&mut process, cluster, traffic, conditions.stop);
-    let mut trial = Trial {
-        test,
-        conditions,
-        session,
-        place,
-        target: TAGS[0],
-        is_pristine: true,
-        is_deaf: false,
-        client: Client::default(),
-        open_change: None,
-        usual_connections: None,
-        known_leak,
-        left_open: 0,
-    };
+    let mut trial = Trial::new(test, conditions, session, place, known_leak);
     let ending = trial.play();
     trial.session.adapter.last_messages = std::mem::take(&mut trial.session.traffic.messages);
     let is_before_fault = test.is_baseline() || !trial.session.has_met_fault;
-    let is_over = place.is_left() && trial.session.adapter.is_idle();
-    let has_answered = trial.session.has_answered;
+    let moment = if place.is_left() && trial.session.adapter.is_idle() {
+        ExitMoment::AfterClose
+    } else if is_reused && !trial.session.has_answered {
+        ExitMoment::AfterTest(&last_test)
+    } else {
+        ExitMoment::DuringTest
+    };
     let left_open = trial.left_open;
     let mut log = trial.session.log;
     let is_whole = ending.is_ok();
-    let mut obstacle = None;
     let error_lines = match &ending {
         Err(Stop::Adapter(error)) => error.last_words.clone(),
         _ => process.take_error_lines(),
@@ -122,36 +113,13 @@ pub(crate) fn run(
     // The tasks of an earlier test's client can print their errors much later, for example when they are collected.
     let source = if is_reused { "stderr, perhaps of an earlier test" } else { "stderr" };
     error_lines.iter().for_each(|line| log.tell(format!("  {source}: {line}")));
-    match ending {
-        Ok(()) | Err(Stop::GivenUp) => {}
+    let obstacle = match ending {
+        Ok(()) | Err(Stop::GivenUp) => None,
         Err(Stop::Interrupted) => return Ok(None),
-        Err(Stop::Obstacle(why)) => obstacle = Some(why),
+        Err(Stop::Obstacle(why)) => Some(why),
         Err(Stop::Adapter(error)) if !error.has_exited => return Err(error),
-        Err(Stop::Adapter(error)) if is_over => {
-            if error.is_crash() {
-                log.find(error.explain(
-                    Finding::failure(Check::StaysAlive, format!("after close, {error}")).without_advice(),
-                ));
-            }
-        }
-        // The client of an earlier test may be to blame. The repetition gets a new process.
-        Err(Stop::Adapter(error)) if is_reused && !has_answered => {
-            if error.is_crash() {
-                let text = format!("between the test `{last_test}` and this one's first answer, {error}");
-                log.find(error.explain(Finding::remark(Check::StaysAlive, text).without_advice()));
-            }
-            obstacle = Some(error.to_string());
-        }
-        Err(Stop::Adapter(error)) => {
-            // A signal is no error event that the application could have handled.
-            let has_advice = error.status.is_some_and(|status| status.code().is_some());
-            log.find(
-                error.explain(
-                    Finding::failure(Check::StaysAlive, error.to_string()).with_advice_if(has_advice),
-                ),
-            );
-        }
-    }
+        Err(Stop::Adapter(error)) => judge_exit(&error, moment, &mut log),
+    };
     let (story, mut findings) = log.finish();
     process.take_tracebacks().attach_to(&mut findings);
     join_redirects(&mut findings);
@@ -169,6 +137,44 @@ pub(crate) fn run(
     let is_clean = result.failures().next().is_none() && left_open == 0;
     *adapter = (is_whole && process.is_idle() && is_clean).then_some(process);
     Ok(Some(result))
+}
+
+/// When the adapter's process has exited, if it has.
+#[derive(Clone, Copy)]
+enum ExitMoment<'a> {
+    /// The client of this test had already been closed.
+    AfterClose,
+    /// The process had run the test of this name, and had not yet answered in the present one.
+    AfterTest(&'a str),
+    DuringTest,
+}
+
+/// Adds the finding for an adapter that has exited. Returns the obstacle if the present test cannot be judged.
+fn judge_exit(error: &AdapterError, moment: ExitMoment<'_>, log: &mut Log) -> Option<String> {
+    match moment {
+        ExitMoment::AfterClose => {
+            if error.is_crash() {
+                let finding = Finding::failure(Check::StaysAlive, format!("after close, {error}"));
+                log.find(error.explain(finding.without_advice()));
+            }
+            None
+        }
+        // The client of an earlier test may be to blame. The repetition gets a new process.
+        ExitMoment::AfterTest(last_test) => {
+            if error.is_crash() {
+                let text = format!("between the test `{last_test}` and this one's first answer, {error}");
+                log.find(error.explain(Finding::remark(Check::StaysAlive, text).without_advice()));
+            }
+            Some(error.to_string())
+        }
+        ExitMoment::DuringTest => {
+            // A signal is no error event that the application could have handled.
+            let has_advice = error.status.is_some_and(|status| status.code().is_some());
+            let finding = Finding::failure(Check::StaysAlive, error.to_string());
+            log.find(error.explain(finding.with_advice_if(has_advice)));
+            None
+        }
+    }
 }
 
 struct Trial<'a> {
@@ -193,7 +199,30 @@ struct Trial<'a> {
     left_open: u64,
 }
 
-impl Trial<'_> {
+impl<'a> Trial<'a> {
+    fn new(
+        test: &'a Test,
+        conditions: Conditions<'a>,
+        session: Session<'a>,
+        place: &'a Place<'a>,
+        known_leak: u64,
+    ) -> Trial<'a> {
+        Trial {
+            test,
+            conditions,
+            session,
+            place,
+            target: TAGS[0],
+            is_pristine: true,
+            is_deaf: false,
+            client: Client::default(),
+            open_change: None,
+            usual_connections: None,
+            known_leak,
+            left_open: 0,
+        }
+    }
+
     fn play(&mut self) -> Result<(), Stop> {
         let mut early_steps = self.start_client()?;
         self.aim(early_steps.is_none())?;

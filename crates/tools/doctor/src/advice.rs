@@ -157,7 +157,6 @@ impl Adviser<'_> {
     /// The read-only commands that show whether a repair destroys data, or rests on a wrong assumption.
     fn checks(self, repair: &Repair) -> Vec<Instruction> {
         let state = self.0;
-        let commands = Commands(self.0);
         let owned = repair.losses.iter().filter(|loss| !loss.is_of_unowned_slots());
         let copies: BTreeSet<usize> = owned.flat_map(|loss| loss.copies.iter().copied()).gather();
         let (running, mut missing): (Vec<usize>, Vec<usize>) =
@@ -166,63 +165,19 @@ impl Adviser<'_> {
         let needed: Vec<usize> =
             repair.losses.iter().flat_map(|loss| loss.must_have_keys()).copied().collect();
         missing.retain(|node| !saved.contains(node) || needed.contains(node));
-        let mut checks = Vec::new();
-        let mut check = |text: String, commands: Vec<String>| {
-            checks.extend((!commands.is_empty()).then_some(Instruction {
-                text,
-                commands,
-                purpose: Purpose::Check,
-            }));
-        };
-        let each =
-            |nodes: &[usize], command: &str| nodes.iter().map(|node| commands.at(*node, command)).collect();
-        check(
-            format!("Check first: count the keys of {}.", state.names(&running)),
-            each(&running, "INFO keyspace"),
-        );
-        let heirs: Vec<usize> = promoted(repair)
-            .filter(|it| {
-                state.nodes[*it].runs() && state.info(*it).is_none_or(|info| info.is_link_up.is_none())
-            })
-            .collect();
-        let text = format!(
-            "Check first for how many seconds {} had no replication link. At -1, or far more than the outage has \
-             lasted, the master's files may be newer: stop, and give doctor the output of its collect script.",
-            state.names(&heirs) + agreeing(heirs.len(), " has", " have")
-        );
-        check(text, each(&heirs, "INFO replication | grep master_link"));
-        let overwritten: BTreeSet<usize> =
-            repair.losses.iter().flat_map(|loss| loss.overwritten_replicas(state)).gather();
-        let overwritten = Vec::from_iter(overwritten);
-        let text = format!(
-            "Save the keys of {} first, if there are any, and copy the file out of the node's folder: they may be newer \
-             than the master's files. {COPY_BACK}",
-            state.names(&overwritten)
-        );
-        check(text, overwritten.iter().flat_map(|node| commands.backup(*node)).collect());
-        let unsure =
-            state.select(|node| matches!(node.status, Status::Silent | Status::Down) && node.has_address());
-        let text = format!(
-            "Check first whether {} still {}. If a node answers, stop, and give doctor its output too: behind a \
-             partition it may have become a master, or taken writes.",
-            state.names(&unsure),
-            agreeing(unsure.len(), "runs", "run")
-        );
-        check(text, each(&unsure, "PING"));
-        let mut moved: Vec<usize> = state.links.misaddressed.iter().map(|(_, node)| *node).collect();
-        moved.shared_sort();
-        moved.dedup();
-        let ids: Vec<String> = moved.iter().map(|node| state.id_start(*node)).collect();
-        let text = format!(
-            "Check first that the new addresses lead to the IDs that begin with {}.",
-            joined(&ids, "and")
-        );
-        check(text, each(&moved, "CLUSTER MYID"));
+        let text = format!("Check first: count the keys of {}.", state.names(&running));
+        let mut checks = Vec::from_iter(self.check_at(text, &running, "INFO keyspace"));
+        checks.extend(self.checks_of_replicas(repair));
+        checks.extend(self.checks_of_addresses());
+
         if repair.losses.iter().any(|loss| loss.is_of_unowned_slots()) {
             let masters = state.select(|node| node.runs() && !node.is_replica);
             let text =
                 format!("Check first: count the keys outside their own slots on {}.", state.names(&masters));
-            check(text, masters.iter().map(|master| commands.stray_keys(*master)).collect());
+            checks.extend(check(
+                text,
+                masters.iter().map(|master| Commands(state).stray_keys(*master)).collect(),
+            ));
         }
         let is_unseen = |node: &KnownNode| {
             node.status == Status::Replaced && node.successor.is_none() && node.is_listed_as_owner
@@ -253,6 +208,60 @@ impl Adviser<'_> {
             )).marked(Purpose::Check));
         }
         checks
+    }
+
+    /// The checks for replicas that the repair promotes or overwrites, whose keys may be older or newer than assumed.
+    fn checks_of_replicas(self, repair: &Repair) -> Vec<Instruction> {
+        let state = self.0;
+        let heirs: Vec<usize> = promoted(repair)
+            .filter(|it| {
+                state.nodes[*it].runs() && state.info(*it).is_none_or(|info| info.is_link_up.is_none())
+            })
+            .collect();
+        let text = format!(
+            "Check first for how many seconds {} had no replication link. At -1, or far more than the outage has \
+             lasted, the master's files may be newer: stop, and give doctor the output of its collect script.",
+            state.names(&heirs) + agreeing(heirs.len(), " has", " have")
+        );
+        let link = self.check_at(text, &heirs, "INFO replication | grep master_link");
+        let overwritten: BTreeSet<usize> =
+            repair.losses.iter().flat_map(|loss| loss.overwritten_replicas(state)).gather();
+        let overwritten = Vec::from_iter(overwritten);
+        let text = format!(
+            "Save the keys of {} first, if there are any, and copy the file out of the node's folder: they may be newer \
+             than the master's files. {COPY_BACK}",
+            state.names(&overwritten)
+        );
+        let backups = overwritten.iter().flat_map(|node| Commands(state).backup(*node)).collect();
+        link.into_iter().chain(check(text, backups)).collect()
+    }
+
+    /// The checks for nodes that did not answer, or that have another address now.
+    fn checks_of_addresses(self) -> Vec<Instruction> {
+        let state = self.0;
+        let unsure =
+            state.select(|node| matches!(node.status, Status::Silent | Status::Down) && node.has_address());
+        let text = format!(
+            "Check first whether {} still {}. If a node answers, stop, and give doctor its output too: behind a \
+             partition it may have become a master, or taken writes.",
+            state.names(&unsure),
+            agreeing(unsure.len(), "runs", "run")
+        );
+        let ping = self.check_at(text, &unsure, "PING");
+        let mut moved: Vec<usize> = state.links.misaddressed.iter().map(|(_, node)| *node).collect();
+        moved.shared_sort();
+        moved.dedup();
+        let ids: Vec<String> = moved.iter().map(|node| state.id_start(*node)).collect();
+        let text = format!(
+            "Check first that the new addresses lead to the IDs that begin with {}.",
+            joined(&ids, "and")
+        );
+        ping.into_iter().chain(self.check_at(text, &moved, "CLUSTER MYID")).collect()
+    }
+
+    /// A check that sends one command to each of these nodes; `None` if there are no nodes.
+    fn check_at(self, text: String, nodes: &[usize], command: &str) -> Option<Instruction> {
+        check(text, nodes.iter().map(|node| Commands(self.0).at(*node, command)).collect())
     }
 
     fn result(self, repair: &Repair) -> String {
@@ -439,6 +448,11 @@ fn follows_stopped_master(state: &ClusterState, repair: &Repair, replica: usize)
     let master = state.nodes[replica].master.and_then(|id| state.index_of(id));
     let is_down = |master: usize| !state.nodes[master].runs() && !state.nodes[master].slots.is_empty();
     master.is_some_and(is_down) && promoted(repair).all(|heir| heir != replica)
+}
+
+/// A check with these commands; `None` if there are none.
+fn check(text: String, commands: Vec<String>) -> Option<Instruction> {
+    (!commands.is_empty()).then_some(Instruction { text, commands, purpose: Purpose::Check })
 }
 
 /// The nodes whose files the first step saves. Even after a clean failover, no offset shows a master's very last writes.

@@ -96,7 +96,7 @@ impl Step {
             | Step::CountSlots(_)
             | Step::ListOpenSlots => Vec::new(),
             Step::Meet(pairs) => {
-                pairs.iter().map(|(node, other)| Call::Command(*node, meet(address(*other)))).collect()
+                pairs.iter().map(|(node, other)| Call::Command(*node, meet(address, *other))).collect()
             }
             Step::Force(replica) => vec![command(*replica, &["FAILOVER", "FORCE"])],
             Step::Takeover(replica) => vec![command(*replica, &["FAILOVER", "TAKEOVER"])],
@@ -115,22 +115,7 @@ impl Step {
             Step::Assign { told, owner, slots } => {
                 vec![Call::SetSlots(*told, slots.clone(), format!("NODE {}", id(*owner)))]
             }
-            Step::Drain { source, target, slots } => {
-                let (host, port, _) = address(*target);
-                let lacks_mark = |node: usize, peer: usize| {
-                    let marks = state
-                        .open_slots
-                        .iter()
-                        .filter(|it| (it.node, it.peer) == (node, state.nodes[peer].id));
-                    slots.without(&marks.map(|mark| mark.slot).collect())
-                };
-                let marks = [(*target, "IMPORTING", *source), (*source, "MIGRATING", *target)].into_iter();
-                let marks = marks.filter(|(node, _, peer)| !lacks_mark(*node, *peer).is_empty());
-                let calls = marks.map(|(node, mark, peer)| {
-                    Call::SetSlots(node, lacks_mark(node, peer), format!("{mark} {}", id(peer)))
-                });
-                calls.chain([Call::Migrate(*source, slots.clone(), host, port)]).collect()
-            }
+            Step::Drain { source, target, slots } => drain(state, *source, *target, slots, address),
             Step::Return { holder, owner, slots, .. } => {
                 let (host, port, _) = address(*owner);
                 // An owner that is migrating a slot redirects the keys that it lacks, and a node sends only keys of
@@ -185,7 +170,30 @@ impl Step {
     }
 }
 
-fn meet((host, port, cport): (String, u16, u16)) -> Vec<String> {
+/// The calls that mark the slots on both nodes, where the marks are missing, and then move their keys.
+fn drain(
+    state: &ClusterState,
+    source: usize,
+    target: usize,
+    slots: &SlotSet,
+    address: Addresses<'_>,
+) -> Vec<Call> {
+    let mut calls = Vec::new();
+    for (node, mark, peer) in [(target, "IMPORTING", source), (source, "MIGRATING", target)] {
+        let peer = state.nodes[peer].id;
+        let marks = state.open_slots.iter().filter(|it| it.node == node && it.peer == peer);
+        let unmarked = slots.without(&marks.map(|mark| mark.slot).collect());
+        if !unmarked.is_empty() {
+            calls.push(Call::SetSlots(node, unmarked, format!("{mark} {peer}")));
+        }
+    }
+    let (host, port, _) = address(target);
+    calls.push(Call::Migrate(source, slots.clone(), host, port));
+    calls
+}
+
+fn meet(address: Addresses<'_>, node: usize) -> Vec<String> {
+    let (host, port, cport) = address(node);
     let is_usual = port.checked_add(rcsim_protocol::settings::BUS_PORT_DISTANCE) == Some(cport);
     let bus_port = (!is_usual && cport != 0).then(|| cport.to_string());
     ["CLUSTER".to_owned(), "MEET".to_owned(), host, port.to_string()].into_iter().chain(bus_port).collect()

@@ -141,7 +141,8 @@ impl Space {
                     self.add_counterexamples(
                         transition,
                         &next,
-                        (&origins, origin),
+                        &origins,
+                        origin,
                         &mut result.counterexamples,
                     );
                 }
@@ -251,7 +252,8 @@ impl Space {
         &mut self,
         transition: &Transition,
         next: &State,
-        (origins, last): (&[(u32, u32)], (u32, u32)),
+        origins: &[(u32, u32)],
+        last: (u32, u32),
         found: &mut Vec<Counterexample>,
     ) {
         let members = &self.moves.members;

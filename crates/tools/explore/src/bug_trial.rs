@@ -53,7 +53,8 @@ pub enum TrialAnswer {
 pub fn run_trials(
     trials: &[BugTrial],
     servers: &Servers,
-    (jobs, interrupted): (usize, &AtomicBool),
+    jobs: usize,
+    interrupted: &AtomicBool,
     take: &mut dyn FnMut(usize, TrialAnswer),
 ) {
     let go_on = || !interrupted.load(Ordering::Relaxed);

@@ -33,7 +33,9 @@ impl<'a> Omissions<'a> {
     /// # Errors
     /// The plan needs a binary that cannot be simulated.
     pub fn new(
-        (scenario, options, servers): (&Scenario, &'a Options, &'a Servers),
+        scenario: &Scenario,
+        options: &'a Options,
+        servers: &'a Servers,
         original: &'a Summary,
         budget: Option<usize>,
         go_on: &'a dyn Fn() -> bool,

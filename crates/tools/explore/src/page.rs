@@ -112,7 +112,7 @@ fn figures(report: &SweepReport<'_>, servers: Option<&Servers>) -> String {
 /// The run with the greatest value: its causes, and its command.
 fn worst_run(figure: &Figure<'_>, report: &SweepReport<'_>, servers: Option<&Servers>) -> Option<String> {
     let (value, seed) = figure.spread.worst().filter(|(value, _)| *value > 0)?;
-    let told = servers.and_then(|servers| repeated(figure, (value, seed), report.description, servers));
+    let told = servers.and_then(|servers| repeated(figure, value, seed, report.description, servers));
     let told = told.unwrap_or_else(|| match figure.unit {
         Unit::Millis => rounded(value.saturating_mul(1_000_000)),
         Unit::Count => with_commas(value),
@@ -125,7 +125,8 @@ fn worst_run(figure: &Figure<'_>, report: &SweepReport<'_>, servers: Option<&Ser
 /// rcsim may have made the sweep.
 fn repeated(
     figure: &Figure<'_>,
-    (value, seed): (u64, u64),
+    value: u64,
+    seed: u64,
     description: &SweepDefinition,
     servers: &Servers,
 ) -> Option<String> {

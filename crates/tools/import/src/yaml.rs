@@ -233,7 +233,7 @@ impl<'t, 'd> YamlParser<'t, 'd> {
         ReportedError
     }
 
-    fn spend(&mut self, (values, bytes): (usize, usize), place: TextRange) -> Result<(), ReportedError> {
+    fn spend(&mut self, values: usize, bytes: usize, place: TextRange) -> Result<(), ReportedError> {
         self.budget.spend(values, bytes);
         if self.budget.is_spent() {
             Err(self.refuse_as_too_large(place, self.budget.refusal()))
@@ -254,7 +254,7 @@ impl<'t, 'd> YamlParser<'t, 'd> {
 
     fn node(&mut self, event: Event<'t>, span: Span, pointer: &str) -> Result<TreeNode, ReportedError> {
         let place = self.place(span);
-        self.spend((1, pointer.len()), place)?;
+        self.spend(1, pointer.len(), place)?;
         self.check_depth(1, place)?;
         self.depth += 1;
         let (data, anchor, tag) = match event {
@@ -290,7 +290,8 @@ impl<'t, 'd> YamlParser<'t, 'd> {
             Some(_) => return Err(self.refuse(place, "YAML tags are not supported".to_owned())),
         };
         if anchor != 0 {
-            self.spend(size(&node), place)?;
+            let (values, bytes) = size(&node);
+            self.spend(values, bytes, place)?;
             self.anchors.insert(anchor, node.clone());
         }
         Ok(node)
@@ -298,10 +299,11 @@ impl<'t, 'd> YamlParser<'t, 'd> {
 
     /// The value of an anchor; its values are counted again.
     fn alias(&mut self, anchor: usize, place: TextRange) -> Result<TreeNode, ReportedError> {
-        let Some((size, depth)) = self.anchors.get(&anchor).map(|node| (size(node), depth(node))) else {
+        let Some(((values, bytes), depth)) = self.anchors.get(&anchor).map(|node| (size(node), depth(node)))
+        else {
             return Err(self.refuse(place, "this alias refers to a value that contains it".to_owned()));
         };
-        self.spend(size, place)?;
+        self.spend(values, bytes, place)?;
         self.check_depth(depth, place)?;
         Ok(self.anchors[&anchor].clone())
     }

@@ -167,7 +167,7 @@ impl Lab {
                         "the lab cannot look for {key}: redis-cli lines read it as a node's name"
                     ));
                 }
-                Ok(way_of_key(&of, &key, (&node, port), at_ns.min(run.sim_ns)))
+                Ok(way_of_key(&of, &key, &node, port, at_ns.min(run.sim_ns)))
             }
             Request::Doctor(text) => diagnosis(&text),
             Request::WhyFinding(of, index) => questions::finding(self.run(of, go_on)?, index),

@@ -132,7 +132,7 @@ impl TrafficReplay {
 
 /// The slot of a key and the way to it at a time, as `redis-cli -c EXISTS key` finds it from a node and its port. The command
 /// runs in a copy of the run.
-pub(crate) fn way_of_key(of: &RunInput, key: &str, (node, port): (&str, u16), at_ns: u64) -> Value {
+pub(crate) fn way_of_key(of: &RunInput, key: &str, node: &str, port: u16, at_ns: u64) -> Value {
     let words = ["-c", "-h", node, "-p", &port.to_string(), "EXISTS", key].map(str::to_owned);
     let line = CommandLine::from_words(&words);
     let terminal = KEY_TERMINAL.to_owned();

@@ -15,76 +15,83 @@ const FORMAT: u32 = 1;
 /// What the logs tell, as a JSON object.
 pub fn to_json(night: &Night, explanation: &NightExplanation) -> Value {
     let (first_ms, last_ms) = night.span_ms();
-    let node = |index: usize| {
-        let member = &night.members[index];
-        json!({
-            "name": member.name,
-            "id": member.ids.all.last().map(ToString::to_string),
-            "id_is_guessed": member.ids.is_guessed,
-            "log": member.log.as_ref().map(|log| &log.name),
-            "clock_ahead_ms": member.clock.ahead_ms,
-            "role": night.is_master(index, first_ms).map(|is_master| if is_master { "master" } else { "replica" }),
-            "role_is_guessed": night.is_role_guessed(index),
-        })
-    };
-    let names =
-        |nodes: &[usize]| nodes.iter().map(|node| night.members[*node].name.as_str()).collect::<Vec<_>>();
-    let fault = |fault: &Fault| {
-        json!({
-            "kind": fault.kind.word(),
-            "nodes": names(&fault.nodes),
-            "sides": fault.sides.iter().map(|side| names(side)).collect::<Vec<_>>(),
-            "at": written(fault.at_ms),
-            "at_ms": fault.at_ms,
-            "within_ms": fault.within_ms,
-            "until_ms": fault.until_ms,
-            "is_new_identity": fault.kind == FaultKind::RestartAsNew,
-            "outcome": match fault.kind {
-                FaultKind::Failover(_, Outcome::Promoted) => Some("promoted"),
-                FaultKind::Failover(_, Outcome::TimedOut) => Some("timed-out"),
-                _ => None,
-            },
-            "certainty": fault.certainty.word(),
-            "text": fault.text(night),
-            "because": fault.because,
-            "or": fault.or,
-        })
-    };
-    let event = |event: &StatedEvent| {
-        json!({
-            "kind": event.word,
-            "nodes": names(&event.nodes),
-            "at": written(event.at_ms),
-            "at_ms": event.at_ms,
-            "last_ms": event.last_ms,
-            "count": event.count,
-            "is_trouble": event.is_trouble,
-            "text": event.text(night),
-            "help": (!event.help.is_empty()).then_some(event.help),
-        })
-    };
-    let loss = |loss: &LoggedLoss| {
-        json!({
-            "kind": loss.kind.word(),
-            "node": night.members[loss.node].name,
-            "at": written(loss.at_ms),
-            "at_ms": loss.at_ms,
-            "certainty": loss.certainty.word(),
-            "text": loss.text,
-            "because": loss.because,
-            "help": loss.help,
-        })
-    };
     json!({
         "format": FORMAT,
         "from": written(first_ms),
         "to": written(last_ms),
         "version": night.version(),
         "node_timeout_ms": explanation.is_timeout_known.then_some(explanation.timeout_ms),
-        "nodes": (0..night.members.len()).map(node).collect::<Vec<_>>(),
-        "events": explanation.events.iter().map(event).collect::<Vec<_>>(),
-        "data_losses": explanation.losses.iter().map(loss).collect::<Vec<_>>(),
+        "nodes": (0..night.members.len()).map(|it| node(night, it, first_ms)).collect::<Vec<_>>(),
+        "events": explanation.events.iter().map(|it| event(night, it)).collect::<Vec<_>>(),
+        "data_losses": explanation.losses.iter().map(|it| loss(night, it)).collect::<Vec<_>>(),
         "cannot_tell": explanation.open_questions,
-        "faults": explanation.faults.iter().map(fault).collect::<Vec<_>>(),
+        "faults": explanation.faults.iter().map(|it| fault(night, it)).collect::<Vec<_>>(),
     })
+}
+
+/// The role of a node is the one that it had at `first_ms`, when the logs begin.
+fn node(night: &Night, index: usize, first_ms: i64) -> Value {
+    let member = &night.members[index];
+    json!({
+        "name": member.name,
+        "id": member.ids.all.last().map(ToString::to_string),
+        "id_is_guessed": member.ids.is_guessed,
+        "log": member.log.as_ref().map(|log| &log.name),
+        "clock_ahead_ms": member.clock.ahead_ms,
+        "role": night.is_master(index, first_ms).map(|is_master| if is_master { "master" } else { "replica" }),
+        "role_is_guessed": night.is_role_guessed(index),
+    })
+}
+
+fn fault(night: &Night, fault: &Fault) -> Value {
+    json!({
+        "kind": fault.kind.word(),
+        "nodes": names(night, &fault.nodes),
+        "sides": fault.sides.iter().map(|side| names(night, side)).collect::<Vec<_>>(),
+        "at": written(fault.at_ms),
+        "at_ms": fault.at_ms,
+        "within_ms": fault.within_ms,
+        "until_ms": fault.until_ms,
+        "is_new_identity": fault.kind == FaultKind::RestartAsNew,
+        "outcome": match fault.kind {
+            FaultKind::Failover(_, Outcome::Promoted) => Some("promoted"),
+            FaultKind::Failover(_, Outcome::TimedOut) => Some("timed-out"),
+            _ => None,
+        },
+        "certainty": fault.certainty.word(),
+        "text": fault.text(night),
+        "because": fault.because,
+        "or": fault.or,
+    })
+}
+
+fn event(night: &Night, event: &StatedEvent) -> Value {
+    json!({
+        "kind": event.word,
+        "nodes": names(night, &event.nodes),
+        "at": written(event.at_ms),
+        "at_ms": event.at_ms,
+        "last_ms": event.last_ms,
+        "count": event.count,
+        "is_trouble": event.is_trouble,
+        "text": event.text(night),
+        "help": (!event.help.is_empty()).then_some(event.help),
+    })
+}
+
+fn loss(night: &Night, loss: &LoggedLoss) -> Value {
+    json!({
+        "kind": loss.kind.word(),
+        "node": night.members[loss.node].name,
+        "at": written(loss.at_ms),
+        "at_ms": loss.at_ms,
+        "certainty": loss.certainty.word(),
+        "text": loss.text,
+        "because": loss.because,
+        "help": loss.help,
+    })
+}
+
+fn names<'a>(night: &'a Night, nodes: &[usize]) -> Vec<&'a str> {
+    nodes.iter().map(|node| night.members[*node].name.as_str()).collect()
 }

@@ -79,23 +79,11 @@ fn causes(
     faults: &[Fault],
     is_round: impl Fn(&StatedEvent) -> bool,
 ) -> Vec<String> {
-    let is_near = |event: &StatedEvent, at_ms: i64| (event.at_ms - at_ms).abs() < NEAR_MS;
     let unexplained = |words: &[&str], causes: &[&str]| {
         let causes: Vec<&StatedEvent> = events.iter().filter(|event| causes.contains(&event.word)).collect();
-        let is_explained = |event: &StatedEvent| {
-            let during = |fault: &Fault| {
-                (fault.at_ms..=fault.until_ms.unwrap_or(fault.at_ms) + CATCHING_UP_MS).contains(&event.at_ms)
-            };
-            let mut faults = faults
-                .iter()
-                .filter(|fault| !matches!(fault.kind, FaultKind::Disk(_) | FaultKind::SyncLoop(_)));
-            is_round(event)
-                || faults.any(|fault| is_near(event, fault.at_ms) || during(fault))
-                || causes.iter().any(|cause| {
-                    is_near(event, cause.at_ms) || (cause.at_ms..cause.last_ms).contains(&event.at_ms)
-                })
-        };
-        let open = events.iter().filter(|event| words.contains(&event.word) && !is_explained(event));
+        let open = events.iter().filter(|event| {
+            words.contains(&event.word) && !is_round(event) && !is_explained(event, faults, &causes)
+        });
         names(night, open.flat_map(|event| event.nodes.clone()))
     };
     let without_log = |kind: FaultKind| {
@@ -148,6 +136,20 @@ fn causes(
         );
     }
     questions
+}
+
+/// Whether an event happened near or during one of the faults, or one of the events that could have caused it.
+fn is_explained(event: &StatedEvent, faults: &[Fault], causes: &[&StatedEvent]) -> bool {
+    let is_near = |at_ms: i64| (event.at_ms - at_ms).abs() < NEAR_MS;
+    let is_during = |fault: &Fault| {
+        (fault.at_ms..=fault.until_ms.unwrap_or(fault.at_ms) + CATCHING_UP_MS).contains(&event.at_ms)
+    };
+    let mut faults =
+        faults.iter().filter(|fault| !matches!(fault.kind, FaultKind::Disk(_) | FaultKind::SyncLoop(_)));
+    faults.any(|fault| is_near(fault.at_ms) || is_during(fault))
+        || causes
+            .iter()
+            .any(|cause| is_near(cause.at_ms) || (cause.at_ms..cause.last_ms).contains(&event.at_ms))
 }
 
 fn identities(night: &Night) -> Vec<String> {

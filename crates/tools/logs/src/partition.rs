@@ -266,15 +266,7 @@ fn of_losses(
         certainty: Certainty::Likely,
         ..Fault::said(noticed_ms - timeout_ms * TO_MINORITY / 100, FaultKind::Partition, lost[0], because)
     };
-    // The others must have done something meanwhile, if it was long enough.
-    let is_awake = main.iter().any(|node| {
-        let member = &night.members[*node];
-        let range = since_ms - timeout_ms / 2..until_ms.map_or(i64::MAX, |until_ms| until_ms - 100);
-        member.log.is_none() || member.moments().iter().any(|moment| range.contains(&moment.at_ms))
-    });
-    // Only running masters mark a node FAIL.
-    let is_awake =
-        is_awake || outages.iter().any(|outage| losses.iter().any(|loss| is_flagged_meanwhile(outage, loss)));
+    let is_awake = was_awake(night, &main, outages, losses, until_ms, timeout_ms);
     let has_master = main.iter().any(|node| night.is_master(*node, since_ms) == Some(true));
     if has_master && !is_awake {
         fault.certainty = Certainty::Unsure;
@@ -304,10 +296,49 @@ fn of_losses(
         fault.certainty = Certainty::Unsure;
         fault.or.push("the other masters were down, or some slots had no master");
     }
+    add_first_fail(&mut fault, night, outages, losses, timeout_ms);
+    if !main.is_empty() {
+        sides.push(main);
+    }
+    fault.nodes = sides[..sides.len().saturating_sub(1)].concat();
+    drop_unseen_end(&mut fault, night, losses);
+    Fault { sides, ..fault }
+}
+
+/// Whether the nodes on the `main` side showed any sign of life while the others had lost the majority.
+fn was_awake(
+    night: &Night,
+    main: &[usize],
+    outages: &[NodeOutage],
+    losses: &[LostMajority],
+    until_ms: Option<i64>,
+    timeout_ms: i64,
+) -> bool {
+    // The others must have done something meanwhile, if it was long enough.
+    let range = losses[0].since_ms - timeout_ms / 2..until_ms.map_or(i64::MAX, |until_ms| until_ms - 100);
+    let may_have_logged = |node: &usize| {
+        let member = &night.members[*node];
+        member.log.is_none() || member.moments().iter().any(|moment| range.contains(&moment.at_ms))
+    };
+    // Only running masters mark a node FAIL.
+    main.iter().any(may_have_logged)
+        || outages.iter().any(|outage| losses.iter().any(|loss| is_flagged_meanwhile(outage, loss)))
+}
+
+/// Adds the first FAIL of a node that was cut off to the evidence, which may also show an earlier start of the partition.
+fn add_first_fail(
+    fault: &mut Fault,
+    night: &Night,
+    outages: &[NodeOutage],
+    losses: &[LostMajority],
+    timeout_ms: i64,
+) {
+    let range = losses[0].since_ms - timeout_ms / 2..fault.until_ms.unwrap_or(i64::MAX);
     let missed = outages.iter().filter(|outage| {
-        lost.contains(&outage.subject)
-            && (since_ms - timeout_ms / 2..until_ms.unwrap_or(i64::MAX)).contains(&outage.failed_ms)
-            || losses.iter().any(|loss| is_flagged_meanwhile(outage, loss))
+        losses.iter().any(|loss| {
+            (loss.node == outage.subject && range.contains(&outage.failed_ms))
+                || is_flagged_meanwhile(outage, loss)
+        })
     });
     if let Some(first) = missed.min_by_key(|outage| outage.failed_ms) {
         let why = format!(
@@ -318,18 +349,19 @@ fn of_losses(
         fault.because.push(why);
         fault.at_ms = fault.at_ms.min(first.began_ms(timeout_ms));
     }
-    if !main.is_empty() {
-        sides.push(main);
-    }
-    fault.nodes = sides[..sides.len().saturating_sub(1)].concat();
+}
+
+/// Leaves the partition without an end if no line shows the return of some node that was cut off.
+fn drop_unseen_end(fault: &mut Fault, night: &Night, losses: &[LostMajority]) {
     let own = losses.iter().filter(|loss| fault.nodes.contains(&loss.node));
     let away: Vec<usize> = own.filter(|loss| loss.until_ms.is_none()).map(|loss| loss.node).collect();
-    if let Some(until_ms) = fault.until_ms.take_if(|_| !away.is_empty()) {
+    if !away.is_empty()
+        && let Some(until_ms) = fault.until_ms.take()
+    {
         let away = list(night, &away);
         fault.because.push(format!(
             "some nodes had a majority again at about {}, but no line shows the return of {away}",
             clock(until_ms)
         ));
     }
-    Fault { sides, ..fault }
 }

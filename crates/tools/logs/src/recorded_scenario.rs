@@ -62,41 +62,7 @@ pub fn scenario(night: &Night, explanation: &NightExplanation) -> (Scenario, Vec
     }
 
     let names = scenario.node_names();
-    // After a fault that is guessed or missing, the simulated node may be in no state for the next one.
-    let is_sure = explanation.faults.iter().all(|fault| fault.certainty != Certainty::Unsure)
-        && night.members.iter().all(|member| !member.is_poorly_known());
-    let is_simulated = |node: &usize| names.contains(&night.members[*node].name);
-    if explanation.faults.len() > MOST_FAULTS {
-        assumed.push(format!(
-            "only the first {MOST_FAULTS} faults matter; use --from and --to to choose others"
-        ));
-    }
-    for fault in explanation.faults.iter().take(MOST_FAULTS) {
-        let master =
-            night.master_of(fault.nodes[0], fault.at_ms).filter(|_| fault.kind == FaultKind::ReplicationCut);
-        if !fault.nodes.iter().chain(&master).all(is_simulated) {
-            continue;
-        }
-        let nodes: Vec<String> = fault.nodes.iter().map(|node| night.members[*node].name.clone()).collect();
-        let length = |until_ms: i64| virtual_ms[&until_ms].saturating_sub(virtual_ms[&fault.at_ms]).max(1);
-        let length =
-            fault.until_ms.or(fault.assumed_until_ms).map(|until_ms| Span::from_millis(length(until_ms)));
-        assumed.extend(assumed_end(fault, &list(night, &fault.nodes)));
-        if fault.kind == FaultKind::Unreachable {
-            assumed.push(format!("{} was frozen while it did not answer", nodes[0]));
-        }
-        if let Some(action) = action(night, fault, &nodes, length) {
-            let kind = action.kind();
-            let number = 1 + scenario.timeline.iter().filter(|entry| entry.action.kind() == kind).count();
-            scenario.timeline.push(Entry {
-                id: format!("{}-{number}", kind.word()),
-                when: When::At(virtual_time(fault.at_ms)),
-                action,
-                // Without the load of that night a disk may have nothing to write.
-                must_fire: is_sure && !matches!(fault.kind, FaultKind::Disk(_)),
-            });
-        }
-    }
+    add_faults(night, explanation, &virtual_ms, &mut scenario, &mut assumed);
     scenario.log = moments
         .into_iter()
         .map(|(at_ms, event, node, about)| {
@@ -115,6 +81,55 @@ pub fn scenario(night: &Night, explanation: &NightExplanation) -> (Scenario, Vec
     let mut seen = BTreeSet::new();
     assumed.retain(|what| seen.insert(what.clone()));
     (scenario, assumed)
+}
+
+/// Adds a timeline entry for each fault of a simulated node. `virtual_ms` maps the times of the logs to those of the run.
+fn add_faults(
+    night: &Night,
+    explanation: &NightExplanation,
+    virtual_ms: &BTreeMap<i64, u64>,
+    scenario: &mut Scenario,
+    assumed: &mut Vec<String>,
+) {
+    let names = scenario.node_names();
+    // After a fault that is guessed or missing, the simulated node may be in no state for the next one.
+    let is_sure = explanation.faults.iter().all(|fault| fault.certainty != Certainty::Unsure)
+        && night.members.iter().all(|member| !member.is_poorly_known());
+    let is_simulated = |node: &usize| names.contains(&night.members[*node].name);
+    if explanation.faults.len() > MOST_FAULTS {
+        assumed.push(format!(
+            "only the first {MOST_FAULTS} faults matter; use --from and --to to choose others"
+        ));
+    }
+    for fault in explanation.faults.iter().take(MOST_FAULTS) {
+        let master = if fault.kind == FaultKind::ReplicationCut {
+            night.master_of(fault.nodes[0], fault.at_ms)
+        } else {
+            None
+        };
+        if !fault.nodes.iter().chain(&master).all(is_simulated) {
+            continue;
+        }
+        let nodes: Vec<String> = fault.nodes.iter().map(|node| night.members[*node].name.clone()).collect();
+        let length = |until_ms: i64| virtual_ms[&until_ms].saturating_sub(virtual_ms[&fault.at_ms]).max(1);
+        let length =
+            fault.until_ms.or(fault.assumed_until_ms).map(|until_ms| Span::from_millis(length(until_ms)));
+        assumed.extend(assumed_end(fault, &list(night, &fault.nodes)));
+        if fault.kind == FaultKind::Unreachable {
+            assumed.push(format!("{} was frozen while it did not answer", nodes[0]));
+        }
+        if let Some(action) = action(night, fault, &nodes, length) {
+            let kind = action.kind();
+            let number = 1 + scenario.timeline.iter().filter(|entry| entry.action.kind() == kind).count();
+            scenario.timeline.push(Entry {
+                id: format!("{}-{number}", kind.word()),
+                when: When::At(Span::from_millis(virtual_ms[&fault.at_ms])),
+                action,
+                // Without the load of that night a disk may have nothing to write.
+                must_fire: is_sure && !matches!(fault.kind, FaultKind::Disk(_)),
+            });
+        }
+    }
 }
 
 /// What the scenario does with a fault whose end no line shows, or that it cannot simulate.
@@ -160,26 +175,8 @@ fn paragraph(night: &Night, fault: &Fault) -> String {
 
 /// Masters first, then the replicas in the order in which the format deals them.
 fn members(night: &Night, at_ms: i64, scenario: &mut Scenario, assumed: &mut Vec<String>) {
-    let all = || 0..night.members.len();
-    let mut masters: Vec<usize> =
-        all().filter(|member| night.is_master(*member, at_ms) == Some(true)).collect();
-    // A cluster has three masters at least. Of a large one half the nodes are masters, but not those that get votes.
-    let said = || night.members.iter().flat_map(|member| member.moments()).map(|moment| &moment.said);
-    let candidates = said().filter_map(|said| match said {
-        LogStatement::VoteGranted(id, _) | LogStatement::Reconfigured(id) => night.member(*id),
-        _ => None,
-    });
-    let candidates: BTreeSet<usize> = candidates.gather();
-    let replaced = replaced_masters(night);
-    let mut needed = masters_with_slots(night);
-    needed.extend(replaced.values());
-    let (needed, unknown): (Vec<usize>, Vec<usize>) = all()
-        .filter(|member| night.is_master(*member, at_ms).is_none())
-        .partition(|member| needed.contains(member) && !candidates.contains(member));
-    masters.extend(needed);
-    let wanted = (night.members.len() / 2).max(3).saturating_sub(masters.len());
-    masters.extend(unknown.into_iter().filter(|member| !candidates.contains(member)).take(wanted));
-    let replicas: Vec<usize> = all().filter(|member| !masters.contains(member)).collect();
+    let mut masters = likely_masters(night, at_ms);
+    let replicas: Vec<usize> = (0..night.members.len()).filter(|member| !masters.contains(member)).collect();
     masters.truncate(MOST_MASTERS);
     let name = |member: &usize| night.members[*member].name.clone();
     masters.shared_sort_by_key(|member| natural(&night.members[*member].name));
@@ -202,30 +199,7 @@ fn members(night: &Night, at_ms: i64, scenario: &mut Scenario, assumed: &mut Vec
         names.push(stranger(assumed, what));
     }
     let count = names.len();
-    let mut groups: Vec<Vec<String>> = vec![Vec::new(); count];
-    let mut left = Vec::new();
-    for replica in &replicas {
-        let master = night.master_of(*replica, at_ms).or_else(|| replaced.get(replica).copied());
-        if let Some(master) = master
-            && night.master_of(*replica, at_ms).is_none()
-        {
-            assumed.push(format!(
-                "{} is a replica of {}, because it started an election after that node's FAIL",
-                name(replica),
-                name(&master)
-            ));
-        }
-        match masters.iter().position(|known| Some(*known) == master) {
-            Some(position) => groups[position].push(name(replica)),
-            None => left.push(name(replica)),
-        }
-    }
-    for replica in left {
-        let (fewest, _) =
-            groups.iter().enumerate().min_by_key(|(_, group)| group.len()).expect("there are masters");
-        assumed.push(format!("{replica} is a replica of {}", names[fewest]));
-        groups[fewest].push(replica);
-    }
+    let mut groups = replica_groups(night, at_ms, &masters, &replicas, &names, assumed);
     let most = groups.iter().map(Vec::len).max().unwrap_or(0).min(MOST_REPLICAS);
     let mut settings = Vec::new();
     let mut order = Vec::new();
@@ -257,6 +231,68 @@ fn members(night: &Night, at_ms: i64, scenario: &mut Scenario, assumed: &mut Vec
     let is_usual = names.iter().enumerate().all(|(index, name)| *name == format!("n{}", index + 1));
     scenario.cluster.names = if is_usual { Vec::new() } else { names };
     scenario.cluster.nodes = settings;
+}
+
+/// The members that were masters at this time, and as many of unknown role as the cluster probably had.
+fn likely_masters(night: &Night, at_ms: i64) -> Vec<usize> {
+    let all = || 0..night.members.len();
+    let mut masters: Vec<usize> =
+        all().filter(|member| night.is_master(*member, at_ms) == Some(true)).collect();
+    // A cluster has three masters at least. Of a large one half the nodes are masters, but not those that get votes.
+    let said = || night.members.iter().flat_map(|member| member.moments()).map(|moment| &moment.said);
+    let candidates = said().filter_map(|said| match said {
+        LogStatement::VoteGranted(id, _) | LogStatement::Reconfigured(id) => night.member(*id),
+        _ => None,
+    });
+    let candidates: BTreeSet<usize> = candidates.gather();
+    let replaced = replaced_masters(night);
+    let mut needed = masters_with_slots(night);
+    needed.extend(replaced.values());
+    let (needed, unknown): (Vec<usize>, Vec<usize>) = all()
+        .filter(|member| night.is_master(*member, at_ms).is_none())
+        .partition(|member| needed.contains(member) && !candidates.contains(member));
+    masters.extend(needed);
+    let wanted = (night.members.len() / 2).max(3).saturating_sub(masters.len());
+    masters.extend(unknown.into_iter().filter(|member| !candidates.contains(member)).take(wanted));
+    masters
+}
+
+/// The names of the replicas of each master. `names` has the names of `masters`, and then those of assumed masters.
+fn replica_groups(
+    night: &Night,
+    at_ms: i64,
+    masters: &[usize],
+    replicas: &[usize],
+    names: &[String],
+    assumed: &mut Vec<String>,
+) -> Vec<Vec<String>> {
+    let name = |member: &usize| night.members[*member].name.clone();
+    let replaced = replaced_masters(night);
+    let mut groups: Vec<Vec<String>> = vec![Vec::new(); names.len()];
+    let mut left = Vec::new();
+    for replica in replicas {
+        let master = night.master_of(*replica, at_ms).or_else(|| replaced.get(replica).copied());
+        if let Some(master) = master
+            && night.master_of(*replica, at_ms).is_none()
+        {
+            assumed.push(format!(
+                "{} is a replica of {}, because it started an election after that node's FAIL",
+                name(replica),
+                name(&master)
+            ));
+        }
+        match masters.iter().position(|known| Some(*known) == master) {
+            Some(position) => groups[position].push(name(replica)),
+            None => left.push(name(replica)),
+        }
+    }
+    for replica in left {
+        let (fewest, _) =
+            groups.iter().enumerate().min_by_key(|(_, group)| group.len()).expect("there are masters");
+        assumed.push(format!("{replica} is a replica of {}", names[fewest]));
+        groups[fewest].push(replica);
+    }
+    groups
 }
 
 /// A key by which `n10` comes after `n9`.

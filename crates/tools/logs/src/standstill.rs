@@ -86,28 +86,7 @@ fn of_outage(night: &Night, outage: &NodeOutage, known: &[Fault], timeout_ms: i6
     let back_ms = outage.cleared_ms.unwrap_or(i64::MAX);
     let mut fault =
         fault(FaultKind::Pause, Certainty::Likely, &["a slow command or script blocked the node"]);
-    // A frozen node has been silent for a whole node timeout when it is marked FAIL.
-    let silent_from_ms = outage.failed_ms - timeout_ms / 2;
-    let silent_to_ms = outage.failed_ms.max(back_ms - timeout_ms);
-    if member.first_line_after(silent_from_ms).is_some_and(|at_ms| at_ms < silent_to_ms) {
-        fault.certainty = Certainty::Unsure;
-        fault.or.push("the network cut the node off");
-    }
-    if back_ms - outage.failed_ms < timeout_ms / 2 {
-        // Then a node that was cut off has not noticed it yet.
-        fault.certainty = Certainty::Unsure;
-        fault.or =
-            vec!["the network cut the node off for a moment", "a slow command or script blocked the node"];
-    }
-    // Where the network came and went, it may have done so here too.
-    let is_near = |other: &Fault| {
-        let until_ms = other.until_ms.unwrap_or(other.at_ms);
-        other.at_ms - 4 * timeout_ms < outage.failed_ms && outage.failed_ms < until_ms + 4 * timeout_ms
-    };
-    if known.iter().any(|other| other.kind == FaultKind::Partition && is_near(other)) {
-        fault.certainty = Certainty::Unsure;
-        fault.or = vec!["the network cut the node off", "a slow command or script blocked the node"];
-    }
+    consider_network(&mut fault, member, outage, known, timeout_ms);
     match member.last_line_before(outage.failed_ms) {
         Some(last_ms) => fault.at_ms = fault.at_ms.max(last_ms),
         None if member.moments().first().is_some_and(|first| first.said == LogStatement::Starting) => {
@@ -117,13 +96,7 @@ fn of_outage(night: &Night, outage: &NodeOutage, known: &[Fault], timeout_ms: i6
         None => {}
     }
     let until_ms = member.first_line_after(outage.failed_ms).unwrap_or(back_ms);
-    let script = member.moments().iter().find_map(|moment| match moment.said {
-        LogStatement::SlowScript(for_ms) if (fault.at_ms..=until_ms).contains(&moment.at_ms) => {
-            Some((moment.at_ms - for_ms, moment.at_ms))
-        }
-        _ => None,
-    });
-    if let Some((began_ms, said_ms)) = script {
+    if let Some((began_ms, said_ms)) = slow_script(member, fault.at_ms, until_ms) {
         fault.because.push(format!("it logged a slow script at {}", clock(said_ms)));
         // After that time a server with a slow script answers other nodes again, but no clients.
         let or = vec!["the script kept running after that, which no log would show"];
@@ -151,28 +124,78 @@ fn of_outage(night: &Night, outage: &NodeOutage, known: &[Fault], timeout_ms: i6
             fault.or.push("its log ends before the cause");
         }
         None => {
-            fault.certainty = Certainty::Unsure;
-            fault.because.push("it logged nothing from then on".to_owned());
-            let has_partner = (0..night.members.len()).any(|other| {
-                let died = known.iter().any(|fault| {
-                    fault.kind.ends_process()
-                        && fault.nodes.contains(&other)
-                        && (fault.at_ms - guess_ms).abs() < timeout_ms
-                });
-                night.members[other].log.as_ref().is_some_and(|log| log.last_ms() > outage.failed_ms)
-                    && !died
-                    && night.are_partners(node, other, guess_ms)
-            });
-            (fault.kind, fault.or) = match has_partner {
-                true => (FaultKind::PowerOff, vec!["its process is frozen", "the network cut the node off"]),
-                false => (FaultKind::Crash, vec!["its host lost power", "its process is frozen"]),
-            };
-            if has_partner {
-                fault.because.push("its replication connections were never closed".to_owned());
-            }
+            guess_death(&mut fault, night, outage, known, timeout_ms);
         }
     }
     fault
+}
+
+/// When the first slow script that a node has logged in this period began, and when it was logged.
+fn slow_script(member: &NightMember, from_ms: i64, until_ms: i64) -> Option<(i64, i64)> {
+    member.moments().iter().find_map(|moment| match moment.said {
+        LogStatement::SlowScript(for_ms) if (from_ms..=until_ms).contains(&moment.at_ms) => {
+            Some((moment.at_ms - for_ms, moment.at_ms))
+        }
+        _ => None,
+    })
+}
+
+/// Marks a pause as unsure if the network could have caused the same lines.
+fn consider_network(
+    fault: &mut Fault,
+    member: &NightMember,
+    outage: &NodeOutage,
+    known: &[Fault],
+    timeout_ms: i64,
+) {
+    let back_ms = outage.cleared_ms.unwrap_or(i64::MAX);
+    // A frozen node has been silent for a whole node timeout when it is marked FAIL.
+    let silent_from_ms = outage.failed_ms - timeout_ms / 2;
+    let silent_to_ms = outage.failed_ms.max(back_ms - timeout_ms);
+    if member.first_line_after(silent_from_ms).is_some_and(|at_ms| at_ms < silent_to_ms) {
+        fault.certainty = Certainty::Unsure;
+        fault.or.push("the network cut the node off");
+    }
+    if back_ms - outage.failed_ms < timeout_ms / 2 {
+        // Then a node that was cut off has not noticed it yet.
+        fault.certainty = Certainty::Unsure;
+        fault.or =
+            vec!["the network cut the node off for a moment", "a slow command or script blocked the node"];
+    }
+    // Where the network came and went, it may have done so here too.
+    let is_near = |other: &Fault| {
+        let until_ms = other.until_ms.unwrap_or(other.at_ms);
+        other.at_ms - 4 * timeout_ms < outage.failed_ms && outage.failed_ms < until_ms + 4 * timeout_ms
+    };
+    if known.iter().any(|other| other.kind == FaultKind::Partition && is_near(other)) {
+        fault.certainty = Certainty::Unsure;
+        fault.or = vec!["the network cut the node off", "a slow command or script blocked the node"];
+    }
+}
+
+/// Turns the pause of a node that never returned into a crash or a loss of power, whichever fits the other logs better.
+fn guess_death(fault: &mut Fault, night: &Night, outage: &NodeOutage, known: &[Fault], timeout_ms: i64) {
+    let node = outage.subject;
+    let guess_ms = outage.began_ms(timeout_ms);
+    fault.certainty = Certainty::Unsure;
+    fault.because.push("it logged nothing from then on".to_owned());
+    let has_partner = (0..night.members.len()).any(|other| {
+        let died = known.iter().any(|fault| {
+            fault.kind.ends_process()
+                && fault.nodes.contains(&other)
+                && (fault.at_ms - guess_ms).abs() < timeout_ms
+        });
+        night.members[other].log.as_ref().is_some_and(|log| log.last_ms() > outage.failed_ms)
+            && !died
+            && night.are_partners(node, other, guess_ms)
+    });
+    (fault.kind, fault.or) = match has_partner {
+        true => (FaultKind::PowerOff, vec!["its process is frozen", "the network cut the node off"]),
+        false => (FaultKind::Crash, vec!["its host lost power", "its process is frozen"]),
+    };
+    if has_partner {
+        fault.because.push("its replication connections were never closed".to_owned());
+    }
 }
 
 /// Whether a node's log shows from a time on that it heard from other nodes.

@@ -92,25 +92,30 @@ pub(super) fn judge(servers: &Servers, seed: u64, reuses_logs: bool) -> Result<S
     let score = Score { causes, is_wrong: inferred.iter().any(is_wrong), has_false_end };
     if score.is_wrong || has_false_end || score.causes.iter().any(|(_, finding)| *finding == Finding::Missed)
     {
-        let real: Vec<String> =
-            night.faults.iter().map(|real| format!("{} {}", real.row, real.nodes.join(" "))).collect();
-        let describe = |it: &Inferred<'_>| {
-            format!("{} {:?} ({})", it.fault.kind.word(), it.nodes, it.fault.certainty.word())
-        };
-        let verdict = match (score.is_wrong, has_false_end) {
-            (true, _) => "WRONG",
-            (false, true) => "FALSE RECOVERY",
-            (false, false) => "missed",
-        };
-        let inferred = inferred.iter().map(describe);
-        let logged = if night.logged == night.nodes { "all".to_owned() } else { night.logged.join(" ") };
-        println!(
-            "{verdict} {folder}: real {}; logs of {logged}; inferred {}",
-            real.join(", "),
-            inferred.collect::<Vec<_>>().join(", ")
-        );
+        print_mistake(&folder, &night, &inferred, &score);
     }
     Ok(score)
+}
+
+/// Prints the real and the inferred faults of an incident that was read wrongly or not completely.
+fn print_mistake(folder: &str, night: &Night, inferred: &[Inferred<'_>], score: &Score) {
+    let real: Vec<String> =
+        night.faults.iter().map(|real| format!("{} {}", real.row, real.nodes.join(" "))).collect();
+    let describe = |it: &Inferred<'_>| {
+        format!("{} {:?} ({})", it.fault.kind.word(), it.nodes, it.fault.certainty.word())
+    };
+    let verdict = match (score.is_wrong, score.has_false_end) {
+        (true, _) => "WRONG",
+        (false, true) => "FALSE RECOVERY",
+        (false, false) => "missed",
+    };
+    let inferred = inferred.iter().map(describe);
+    let logged = if night.logged == night.nodes { "all".to_owned() } else { night.logged.join(" ") };
+    println!(
+        "{verdict} {folder}: real {}; logs of {logged}; inferred {}",
+        real.join(", "),
+        inferred.collect::<Vec<_>>().join(", ")
+    );
 }
 
 /// Runs the night, and writes each node's log at the night's log level, and an empty file for each incident that has

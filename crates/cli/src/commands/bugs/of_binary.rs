@@ -57,7 +57,7 @@ pub(super) fn try_bugs(
     let spinner = Spinner::new("running the scenarios of the bugs", terminal);
     let mut done = 0;
     let servers = Servers::default().on_all_nodes(binary);
-    run_trials(&trials, &servers, (arguments.parallel.jobs(), interrupt::flag()), &mut |index, answer| {
+    run_trials(&trials, &servers, arguments.parallel.jobs(), interrupt::flag(), &mut |index, answer| {
         rows.iter_mut().find(|row| row.bug == trials[index].bug).expect("each trial has a row").answer =
             answer;
         done += 1;

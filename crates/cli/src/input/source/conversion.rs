@@ -74,7 +74,7 @@ pub(crate) fn of_fuzzer_file(
     {
         imported.replace_passwords(&arguments.changes);
     }
-    scenario_text(source, (imported, diagnostics), false, terminal)
+    scenario_text(source, imported, diagnostics, false, terminal)
 }
 
 pub(crate) fn of_compose_file(
@@ -82,12 +82,14 @@ pub(crate) fn of_compose_file(
     arguments: &ComposeFileArguments,
     terminal: &Terminal,
 ) -> Result<ScenarioSource, CommandError> {
-    scenario_text(source, compose::import(&source.name, &source.text, arguments), true, terminal)
+    let (imported, diagnostics) = compose::import(&source.name, &source.text, arguments);
+    scenario_text(source, imported, diagnostics, true, terminal)
 }
 
 fn scenario_text(
     source: &ScenarioSource,
-    (imported, diagnostics): (Option<Imported>, Diagnostics),
+    imported: Option<Imported>,
+    diagnostics: Diagnostics,
     is_compose: bool,
     terminal: &Terminal,
 ) -> Result<ScenarioSource, CommandError> {

@@ -16,7 +16,8 @@ use crate::situation::script::Script;
 /// The key's master fails by the order `fault`, is replaced, and returns by the order `repair`.
 fn replaced_master(
     script: &mut Script,
-    (happens, fault): (&str, ActionKind),
+    happens: &str,
+    fault: ActionKind,
     repair: Orders,
     symptom: Symptom,
 ) -> Written {
@@ -28,11 +29,11 @@ fn replaced_master(
 }
 
 pub(super) fn master_crashes(script: &mut Script) -> Written {
-    replaced_master(script, ("is killed", Crash), act(Restart, &script.master), Symptom::Usual)
+    replaced_master(script, "is killed", Crash, act(Restart, &script.master), Symptom::Usual)
 }
 
 pub(super) fn master_hangs(script: &mut Script) -> Written {
-    replaced_master(script, ("hangs", Pause), act(Resume, &script.master), Symptom::Silence)
+    replaced_master(script, "hangs", Pause, act(Resume, &script.master), Symptom::Silence)
 }
 
 /// The client has to connect to a silent node, whereas its old connections go silent in `master_cut_off`. The power goes
@@ -47,7 +48,7 @@ pub(super) fn master_switched_off(script: &mut Script) -> Written {
 }
 
 pub(super) fn master_cut_off(script: &mut Script) -> Written {
-    replaced_master(script, ("is cut off", Partition), heal(), Symptom::Silence)
+    replaced_master(script, "is cut off", Partition, heal(), Symptom::Silence)
 }
 
 pub(super) fn master_stays_away(script: &mut Script) -> Written {

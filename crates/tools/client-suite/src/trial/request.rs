@@ -123,7 +123,10 @@ impl Request {
 
     /// INCRBY on a key that does not exist yet.
     pub(super) fn increment(key: &str, by: u64) -> Request {
-        command((vec!["INCRBY".to_owned(), key.to_owned(), by.to_string()], Expected::Increment(by)))
+        command(PlannedCommand {
+            words: vec!["INCRBY".to_owned(), key.to_owned(), by.to_string()],
+            expected: Expected::Increment(by),
+        })
     }
 
     /// The same request, but the application gives it up after a moment. Any number selects that.
@@ -237,24 +240,39 @@ fn raw_command(tags: &[&str], id: u64, turn: u64) -> Request {
     Request { fields: json!({ "op": "call", "key": key, "args": args }), title, expected }
 }
 
-fn read(tag: &str, turn: u64, expected: fn(String) -> Expected) -> (Vec<String>, Expected) {
+/// The words of a command, and the result that it must have.
+struct PlannedCommand {
+    words: Vec<String>,
+    expected: Expected,
+}
+
+fn read(tag: &str, turn: u64, expected: fn(String) -> Expected) -> PlannedCommand {
     let key = stored_key(tag, turn);
-    (vec!["GET".to_owned(), key.clone()], expected(value_of(&key)))
+    PlannedCommand { words: vec!["GET".to_owned(), key.clone()], expected: expected(value_of(&key)) }
 }
 
-fn write(tag: &str, id: u64) -> (Vec<String>, Expected) {
+fn write(tag: &str, id: u64) -> PlannedCommand {
     let increment = LEAST_INCREMENT + id;
-    (vec!["INCRBY".to_owned(), new_key(tag, id), increment.to_string()], Expected::Increment(increment))
+    PlannedCommand {
+        words: vec!["INCRBY".to_owned(), new_key(tag, id), increment.to_string()],
+        expected: Expected::Increment(increment),
+    }
 }
 
-fn unusual_read(tag: &str, number: u64) -> (Vec<String>, Expected) {
+fn unusual_read(tag: &str, number: u64) -> PlannedCommand {
     let (key, value) = unusual_entry(tag, number);
-    (vec!["GET".to_owned(), key], value.map_or(Expected::Nothing, Expected::Value))
+    PlannedCommand {
+        words: vec!["GET".to_owned(), key],
+        expected: value.map_or(Expected::Nothing, Expected::Value),
+    }
 }
 
 /// The stored value is no number.
-fn refused_write(tag: &str) -> (Vec<String>, Expected) {
-    (vec!["INCRBY".to_owned(), stored_key(tag, 0), "1".to_owned()], Expected::Refusal)
+fn refused_write(tag: &str) -> PlannedCommand {
+    PlannedCommand {
+        words: vec!["INCRBY".to_owned(), stored_key(tag, 0), "1".to_owned()],
+        expected: Expected::Refusal,
+    }
 }
 
 /// Libraries have another path for a pipeline that goes to one node. So every third one keeps to the shard that is hit,
@@ -272,8 +290,8 @@ fn rotated<'a>(tags: &[&'a str], turn: u64) -> impl Iterator<Item = &'a str> {
     tags.iter().copied().cycle().skip(turn as usize % tags.len()).take(tags.len())
 }
 
-fn pipeline(tags: &[&str], commands: impl Iterator<Item = (Vec<String>, Expected)>) -> Request {
-    let (commands, expected): (Vec<_>, _) = commands.unzip();
+fn pipeline(tags: &[&str], commands: impl Iterator<Item = PlannedCommand>) -> Request {
+    let (commands, expected): (Vec<_>, _) = commands.map(|it| (it.words, it.expected)).unzip();
     let title = format!("a pipeline on {}", tags.join(" "));
     Request {
         fields: json!({ "op": "pipeline", "commands": commands }),
@@ -282,7 +300,8 @@ fn pipeline(tags: &[&str], commands: impl Iterator<Item = (Vec<String>, Expected
     }
 }
 
-fn command((words, expected): (Vec<String>, Expected)) -> Request {
+fn command(planned: PlannedCommand) -> Request {
+    let PlannedCommand { words, expected } = planned;
     let tag = words[1].split(':').next().unwrap_or_default();
     let title = format!("{} on {tag}", words[0]);
     Request { fields: json!({ "op": "command", "key": words[1], "args": words }), title, expected }
@@ -374,7 +393,13 @@ mod tests {
         let needs = |workload| Request::new(workload, &["{b}"], 7, 0).needs_result();
         assert_eq!([Workload::Commands, Workload::Pipelines, Workload::Watches].map(needs), [true; 3]);
         assert_eq!([Workload::BlockingReads, Workload::ReplicaReads].map(needs), [false; 2]);
-        assert!(!command((vec!["GET".to_owned(), "missing".to_owned()], Expected::Nothing)).needs_result());
+        assert!(
+            !command(PlannedCommand {
+                words: vec!["GET".to_owned(), "missing".to_owned()],
+                expected: Expected::Nothing
+            })
+            .needs_result()
+        );
     }
 
     #[test]

@@ -118,29 +118,10 @@ impl Adviser<'_> {
             Step::Reconnect => {
                 "Let all nodes reach each other's client port and bus port, in both directions.".to_owned()
             }
-            Step::BlockOldAddress { replica, master } => {
-                let replica = state.name(*replica);
-let master = state.name(*master);
-                format!(
-                    "Block connections from {replica} to the old address of {master}, for example with a firewall rule. \
-                     The address is in {replica}'s nodes.conf, and another server listens there now. Without the block, \
-                     {replica} syncs with that server and deletes all its own keys."
-                )
-            }
+            Step::BlockOldAddress { replica, master } => self.block_old_address(*replica, *master),
             Step::Unblock => "Allow the blocked connections again.".to_owned(),
             Step::Start(nodes) => self.start(nodes),
-            Step::Meet(pairs) => {
-                let nodes: Vec<usize> = pairs.iter().map(|(_, node)| *node).collect();
-                match nodes.iter().all(|node| state.nodes[*node].view.is_none()) && state.links.is_whole() {
-                    true => format!("If a CLUSTER RESET was run, join {} to the cluster again.", state.names(&nodes)),
-                    false if !state.links.unknown.is_empty() => format!(
-                        "Join {} to the cluster. The bus ports must be open, and any CLUSTER FORGET must be at least a \
-                         minute old.",
-                        state.names(&nodes)
-                    ),
-                    false => format!("Join {} to the cluster. The bus ports must be open.", state.names(&nodes)),
-                }
-            }
+            Step::Meet(pairs) => self.meet(pairs),
             Step::Force(node) => {
                 let text = format!("Have the masters elect {}{}. {PROMOTED}", state.name(*node), self.siblings(*node));
                 return StepText { text, advice: vec![NOT_PROMOTED] };
@@ -193,6 +174,32 @@ let master = state.name(*master);
             Step::Create => "Create the cluster. The command refuses nodes that have keys.".to_owned(),
         };
         StepText { text, advice: Vec::new() }
+    }
+
+    fn block_old_address(self, replica: usize, master: usize) -> String {
+        let replica = self.0.name(replica);
+        let master = self.0.name(master);
+        format!(
+            "Block connections from {replica} to the old address of {master}, for example with a firewall rule. \
+             The address is in {replica}'s nodes.conf, and another server listens there now. Without the block, \
+             {replica} syncs with that server and deletes all its own keys."
+        )
+    }
+
+    fn meet(self, pairs: &[(usize, usize)]) -> String {
+        let state = self.0;
+        let nodes: Vec<usize> = pairs.iter().map(|(_, node)| *node).collect();
+        let names = state.names(&nodes);
+        if nodes.iter().all(|node| state.nodes[*node].view.is_none()) && state.links.is_whole() {
+            format!("If a CLUSTER RESET was run, join {names} to the cluster again.")
+        } else if state.links.unknown.is_empty() {
+            format!("Join {names} to the cluster. The bus ports must be open.")
+        } else {
+            format!(
+                "Join {names} to the cluster. The bus ports must be open, and any CLUSTER FORGET must be at least a \
+                 minute old."
+            )
+        }
     }
 
     fn backup(self, nodes: &[usize]) -> String {

@@ -233,84 +233,81 @@ impl Subject<'_> {
 
     /// `at_each` gives the lines that send a command to the nodes.
     fn remedy(&self, reason: Refusal, at_each: &dyn Fn(&str) -> Vec<String>) -> Vec<Instruction> {
-        let name = self.name;
-        let step = |text: String, commands: &[&str]| {
-            Instruction::with_commands(text, commands.iter().flat_map(|command| at_each(command)).collect())
-        };
-        let no_restart = || {
-            let text = format!(
-                "a restart of {name} before its data is on disk loses all writes since the last good save, \
+        let mut instructions = Vec::new();
+        if matches!(reason, Refusal::FailedSave | Refusal::FailedAppend) {
+            instructions.push(Instruction::danger(&format!(
+                "a restart of {} before its data is on disk loses all writes since the last good save, \
                  and a master's replicas then drop them too. On a full disk, a node may also exit by itself when it \
-                 must save its nodes.conf."
-            );
-            Instruction::danger(&text)
-        };
+                 must save its nodes.conf.",
+                self.name
+            )));
+        }
+        let (text, commands) = self.step_against(reason);
+        let commands = commands.iter().flat_map(|command| at_each(command)).collect();
+        instructions.push(Instruction::with_commands(text, commands));
+        instructions
+    }
+
+    /// What the user can do about a refusal, and the commands for that.
+    fn step_against(&self, reason: Refusal) -> (String, &'static [&'static str]) {
+        let name = self.name;
         match reason {
-            Refusal::FailedSave => vec![
-                no_restart(),
-                step(
-                    format!(
-                        "The log of {name} has the cause: usually a full disk, a folder that it may not write to, or \
-                         no memory for a fork. Remove that, and save again. The status must then be ok. If that takes too long, \
-                         `CONFIG SET stop-writes-on-bgsave-error no` lets writes go on unsaved."
-                    ),
-                    &[
-                        "BGSAVE",
-                        "INFO persistence | grep -e rdb_bgsave_in_progress -e rdb_last_bgsave_status",
-                    ],
+            Refusal::FailedSave => (
+                format!(
+                    "The log of {name} has the cause: usually a full disk, a folder that it may not write to, or \
+                     no memory for a fork. Remove that, and save again. The status must then be ok. If that takes too long, \
+                     `CONFIG SET stop-writes-on-bgsave-error no` lets writes go on unsaved."
                 ),
-            ],
-            Refusal::FailedAppend => vec![
-                no_restart(),
-                step(
-                    format!(
-                        "Make room on the disk of {name}, or remove the other cause that its log names. It retries by \
-                         itself, and the status must then be ok."
-                    ),
-                    &["INFO persistence | grep aof_last_write_status"],
+                &["BGSAVE", "INFO persistence | grep -e rdb_bgsave_in_progress -e rdb_last_bgsave_status"],
+            ),
+            Refusal::FailedAppend => (
+                format!(
+                    "Make room on the disk of {name}, or remove the other cause that its log names. It retries by \
+                     itself, and the status must then be ok."
                 ),
-            ],
-            Refusal::Memory if self.has_large_buffers() => vec![step(
+                &["INFO persistence | grep aof_last_write_status"],
+            ),
+            Refusal::Memory if self.has_large_buffers() => (
                 format!(
                     "The buffers of clients take over a quarter of the memory of {name}. Find those with a large tot-mem, \
                      and end them with CLIENT KILL ID, which drops their unread replies. Or raise maxmemory."
                 ),
                 &["CLIENT LIST"],
-            )],
-            Refusal::Memory => vec![step(
+            ),
+            Refusal::Memory => (
                 format!(
                     "Raise the maxmemory of {name} and its replicas, if their hosts have the memory. Otherwise delete \
                      keys that you do not need, or add a shard. An eviction policy would also end the errors, but by \
                      deleting keys."
                 ),
                 &["CONFIG SET maxmemory NEW-LIMIT"],
-            )],
-            Refusal::TooFewReplicas => vec![step(
+            ),
+            Refusal::TooFewReplicas => (
                 format!(
                     "Give {name} enough replicas with a working link and little lag; this command lists them. Lowering \
                      min-replicas-to-write would also end the errors, but a failure of {name} could then lose more writes."
                 ),
                 &["INFO replication"],
-            )],
-            Refusal::Paused if self.is_shutting_down() => vec![step(
+            ),
+            Refusal::Paused if self.is_shutting_down() => (
                 format!(
                     "{name} exits as soon as its replicas have caught up, or at its shutdown-timeout without them. To \
                      keep it running, cancel the shutdown."
                 ),
                 &["SHUTDOWN ABORT"],
-            )],
-            Refusal::Paused => vec![step(
+            ),
+            Refusal::Paused => (
                 format!(
                     "Unless a failover, a shutdown or a backup of {name} is still running, end the pause."
                 ),
                 &["CLIENT UNPAUSE"],
-            )],
-            Refusal::Loading => vec![step(
+            ),
+            Refusal::Loading => (
                 format!(
                     "Wait until {name} has loaded its data, and collect again. A restart would begin the load anew."
                 ),
                 &["INFO persistence | grep loading"],
-            )],
+            ),
         }
     }
 }

@@ -48,7 +48,8 @@ pub(super) trait Bench: Sync {
     fn run(
         &self,
         side: Side,
-        (plan, seed): (&Scenario, u64),
+        plan: &Scenario,
+        seed: u64,
         other: Option<&Transcript>,
         go_on: &dyn Fn() -> bool,
     ) -> Option<Run> {
@@ -75,7 +76,7 @@ pub(super) trait Bench: Sync {
 
     /// What a run shows; `None` if it was aborted or must not begin.
     fn shown(&self, side: Side, plan: &Scenario, seed: u64, go_on: &dyn Fn() -> bool) -> Option<Shown> {
-        go_on().then(|| self.run(side, (plan, seed), None, go_on))?.map(|(shown, ..)| shown)
+        go_on().then(|| self.run(side, plan, seed, None, go_on))?.map(|(shown, ..)| shown)
     }
 
     /// Runs a plan on both sides.
@@ -92,9 +93,9 @@ pub(super) trait Bench: Sync {
         go_on: &dyn Fn() -> bool,
     ) -> Option<(Pair, SeedResult, Option<Cut>)> {
         let (patched, result, one) =
-            self.run(Side::Patched, (plan, seed), Some(&Transcript::default()), go_on)?;
+            self.run(Side::Patched, plan, seed, Some(&Transcript::default()), go_on)?;
         let (base, _, other) =
-            self.run(Side::Base, (plan, seed), one.as_ref().map(|it| &it.transcript), go_on)?;
+            self.run(Side::Base, plan, seed, one.as_ref().map(|it| &it.transcript), go_on)?;
         let pair = Pair::new(patched, base);
         let Some((one, other)) = one.zip(other) else { return Some((pair, result, None)) };
         let Comparison { differences, diverges_ns, replies } = Comparison::of([&one, &other]);

@@ -173,7 +173,7 @@ impl Change {
         }
     }
 
-    fn of_pair(kind: ChangeKind, (seed, pair): (u64, &Pair), mark: &Mark, counts: Counts) -> Change {
+    fn of_pair(kind: ChangeKind, seed: u64, pair: &Pair, mark: &Mark, counts: Counts) -> Change {
         let side = if kind == ChangeKind::Cure { Side::Base } else { Side::Patched };
         let (mark, example, basis) = (mark.clone(), pair.example(side, mark), Basis::Sweep(counts));
         let is_cut = pair.cut_for(&mark).is_some();
@@ -296,8 +296,8 @@ impl Finder<'_> {
                 |(_, pair): &(&u64, &Pair)| pair.accuses(side, mark) && !self.explains(side, pair, mark);
             let alone: Vec<_> = pairs.iter().filter(is_evidence).collect();
             let opposite = pairs.values().filter(|pair| pair.has_alone(side.other(), mark)).count();
-            if is_more_frequent(side, *counts, (alone.len() as u64, opposite as u64), self.marks.len()) {
-                self.changes.push(Change::of_pair(kind, (*alone[0].0, alone[0].1), mark, *counts));
+            if is_more_frequent(side, *counts, alone.len() as u64, opposite as u64, self.marks.len()) {
+                self.changes.push(Change::of_pair(kind, *alone[0].0, alone[0].1, mark, *counts));
             }
         }
     }
@@ -328,7 +328,7 @@ impl Finder<'_> {
             };
             for mark in pair.runs(Side::Patched).flat_map(Shown::alarming_marks).filter(is_untested) {
                 let counts = self.marks.get(mark).copied().unwrap_or_default();
-                doubts.push(Change::of_pair(kind, (*seed, pair), mark, counts));
+                doubts.push(Change::of_pair(kind, *seed, pair, mark, counts));
             }
         }
         for doubt in doubts {
@@ -407,7 +407,7 @@ fn differences(evidence: &Evidence) -> Vec<(Change, Runs, Divergence)> {
     for (&seed, pair) in evidence.pairs.iter().filter(|(_, pair)| pair.is_compared()) {
         for (kind, first) in BTreeMap::from_iter(pair.differences.iter().map(|it| (it.kind(), it))) {
             let mark = Mark::Difference(kind.clone());
-            let change = Change::of_pair(ChangeKind::Difference, (seed, pair), &mark, Counts::default());
+            let change = Change::of_pair(ChangeKind::Difference, seed, pair, &mark, Counts::default());
             kinds.entry(kind).and_modify(|it| it.1.add(seed)).or_insert((
                 change,
                 Runs::one(seed),

@@ -9,12 +9,7 @@ pub(super) const RISK_PPM: u64 = 1_000;
 
 /// Whether a mark is clearly more frequent on `side`. `alone` and `opposite` count the pairs in which only this side
 /// and only the other one has it; `marks` is the number of marks that are compared.
-pub(super) fn is_more_frequent(
-    side: Side,
-    counts: Counts,
-    (alone, opposite): (u64, u64),
-    marks: usize,
-) -> bool {
+pub(super) fn is_more_frequent(side: Side, counts: Counts, alone: u64, opposite: u64, marks: usize) -> bool {
     // With enough pairs, the test would report the smallest shift of timing.
     let is_large = counts.of(side) * 4 >= counts.of(side.other()) * 5;
     is_large && alone > opposite && tail(alone, opposite) * marks as f64 <= RISK_PPM as f64 / 1e6
@@ -51,8 +46,8 @@ mod tests {
     #[test]
     fn more_marks_need_more_evidence_and_a_small_shift_is_none() {
         let counts = |patched, base| Counts { pairs: 100_000, patched, base };
-        assert!(is_more_frequent(Side::Patched, counts(12, 0), (12, 0), 4));
-        assert!(!is_more_frequent(Side::Patched, counts(12, 0), (12, 0), 5));
-        assert!(!is_more_frequent(Side::Patched, counts(11_000, 10_000), (2_000, 1_000), 4));
+        assert!(is_more_frequent(Side::Patched, counts(12, 0), 12, 0, 4));
+        assert!(!is_more_frequent(Side::Patched, counts(12, 0), 12, 0, 5));
+        assert!(!is_more_frequent(Side::Patched, counts(11_000, 10_000), 2_000, 1_000, 4));
     }
 }

@@ -72,7 +72,8 @@ impl Builds {
     pub fn shrink(
         &self,
         scenario: &Scenario,
-        (wanted, runs): (Option<&str>, u64),
+        wanted: Option<&str>,
+        runs: u64,
         go_on: &dyn Fn() -> bool,
         progress: &mut dyn FnMut(ScenarioSize, u64),
     ) -> Result<Reproducer, Unshrinkable> {
@@ -95,7 +96,7 @@ impl Builds {
             });
         };
         let plan = pair.cut_for(mark).map(|(cut, _)| cut.apply(&plan)).unwrap_or(plan);
-        Reproducer::shrunk(self, plan, (mark, runs), go_on, progress).ok_or(Unshrinkable::Interrupted)
+        Reproducer::shrunk(self, plan, mark, runs, go_on, progress).ok_or(Unshrinkable::Interrupted)
     }
 }
 
@@ -104,7 +105,8 @@ impl Reproducer {
     pub(super) fn shrunk(
         bench: &dyn Bench,
         mut plan: Scenario,
-        (mark, runs): (&Mark, u64),
+        mark: &Mark,
+        runs: u64,
         go_on: &dyn Fn() -> bool,
         progress: &mut dyn FnMut(ScenarioSize, u64),
     ) -> Option<Reproducer> {

@@ -126,7 +126,7 @@ impl Job {
                 Some(Done::Pair(Box::new(bench.examine(&plan(gate, bench, seed), seed, go_on)?)))
             }
             Job::Trial(case, pair) => {
-                let trial = Trial::run(bench, &plan(gate, bench, case.seed), (&case, &pair), go_on)?;
+                let trial = Trial::run(bench, &plan(gate, bench, case.seed), &case, &pair, go_on)?;
                 Some(Done::Trial(case, trial))
             }
         }
@@ -332,8 +332,14 @@ impl Search<'_, '_, '_> {
         }
         let reproduce = |change: &&Change| {
             let plan = change.plan.clone()?;
-            let goal = (&change.mark, runs(change));
-            let it = Reproducer::shrunk(bench, plan, goal, &|| clock.may_run(), &mut |_, _| ())?;
+            let it = Reproducer::shrunk(
+                bench,
+                plan,
+                &change.mark,
+                runs(change),
+                &|| clock.may_run(),
+                &mut |_, _| (),
+            )?;
             Some(if clock.is_interrupted() || change.kind == ChangeKind::Difference {
                 it
             } else {

@@ -61,7 +61,8 @@ impl Trial {
     pub(super) fn run(
         bench: &dyn Bench,
         plan: &Scenario,
-        (case, first): (&Case, &Pair),
+        case: &Case,
+        first: &Pair,
         go_on: &dyn Fn() -> bool,
     ) -> Option<Trial> {
         let runs_of = |plan: Scenario, pair: &Pair, is_cut| {

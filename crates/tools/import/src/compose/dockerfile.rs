@@ -48,15 +48,7 @@ pub(super) struct BuiltImage {
 /// # Errors
 /// Why it cannot be read.
 pub(super) fn read(build: &Build, import: &Import<'_>) -> Result<BuiltImage, String> {
-    let path = format!("{}/{}", build.context.trim_end_matches('/'), build.dockerfile);
-    // Docker also finds the default name in lower case.
-    let in_lower_case = |why| {
-        path.strip_suffix("/Dockerfile")
-            .and_then(|folder| import.surroundings.read(&format!("{folder}/dockerfile")).ok())
-            .ok_or(why)
-    };
-    let text =
-        build.inline.clone().map_or_else(|| import.surroundings.read(&path).or_else(in_lower_case), Ok)?;
+    let text = text_of(build, import)?;
     let mut image = BuiltImage::default();
     let mut arguments: BTreeMap<String, String> = BTreeMap::new();
     let mut stages: BTreeMap<String, BuiltImage> = BTreeMap::new();
@@ -99,18 +91,7 @@ pub(super) fn read(build: &Build, import: &Import<'_>) -> Result<BuiltImage, Str
             "ENTRYPOINT" => image.entrypoint = Some(command(written)),
             "VOLUME" => image.folders.extend(words(&rest).iter().map(|path| absolute("/", path))),
             "ENV" => {
-                let pairs = shell_words::split(&rest).unwrap_or_default();
-                match pairs.first().is_some_and(|first| first.contains('=')) {
-                    true => image.environment.extend(
-                        pairs
-                            .iter()
-                            .filter_map(|pair| pair.split_once('='))
-                            .map(|(name, value)| (name.to_owned(), value.to_owned())),
-                    ),
-                    false => image.environment.extend(
-                        rest.split_once(' ').map(|(name, value)| (name.to_owned(), value.to_owned())),
-                    ),
-                }
+                image.environment.extend(variables(&rest));
                 arguments.extend(image.environment.iter().cloned());
             }
             "WORKDIR" => {
@@ -118,26 +99,56 @@ pub(super) fn read(build: &Build, import: &Import<'_>) -> Result<BuiltImage, Str
                 image.folders.extend(image.folder.clone());
             }
             "RUN" => {
-                let mut command = written;
-                while let Some((_, rest)) = command.split_once(' ')
-                    && command.starts_with("--")
-                {
-                    command = rest.trim_start();
-                }
-                let text = match command.chars().next() {
-                    Some('[') if serde_json::from_str::<Vec<String>>(command).is_ok() => {
-                        shell_words::join(words(command))
-                    }
-                    // A here-document alone is the script; its last line is the marker.
-                    Some('<') => document.trim_end().rsplit_once('\n').unwrap_or_default().0.to_owned(),
-                    _ => format!("{command}\n{document}").trim_end().to_owned(),
-                };
-                image.add_step(text, &arguments);
+                image.add_step(script_of_run(written, &document), &arguments);
             }
             _ => (),
         }
     }
     Ok(image)
+}
+
+/// The text of the Dockerfile, which is either in the compose file or in a file of its own.
+fn text_of(build: &Build, import: &Import<'_>) -> Result<String, String> {
+    if let Some(text) = &build.inline {
+        return Ok(text.clone());
+    }
+    let path = format!("{}/{}", build.context.trim_end_matches('/'), build.dockerfile);
+    // Docker also finds the default name in lower case.
+    let in_lower_case = |why| {
+        path.strip_suffix("/Dockerfile")
+            .and_then(|folder| import.surroundings.read(&format!("{folder}/dockerfile")).ok())
+            .ok_or(why)
+    };
+    import.surroundings.read(&path).or_else(in_lower_case)
+}
+
+/// The variables of an `ENV` instruction, which has either the form `A=1 B=2` or the form `A 1`.
+fn variables(text: &str) -> Vec<(String, String)> {
+    let words = shell_words::split(text).unwrap_or_default();
+    let pairs = if words.first().is_some_and(|first| first.contains('=')) {
+        words.iter().filter_map(|word| word.split_once('=')).collect()
+    } else {
+        Vec::from_iter(text.split_once(' '))
+    };
+    pairs.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
+}
+
+/// The shell script of a `RUN` instruction, without its options. `document` is its here-document, if it has one.
+fn script_of_run(written: &str, document: &str) -> String {
+    let mut command = written;
+    while let Some((_, rest)) = command.split_once(' ')
+        && command.starts_with("--")
+    {
+        command = rest.trim_start();
+    }
+    match command.chars().next() {
+        Some('[') if serde_json::from_str::<Vec<String>>(command).is_ok() => {
+            shell_words::join(words(command))
+        }
+        // A here-document alone is the script; its last line is the marker.
+        Some('<') => document.trim_end().rsplit_once('\n').unwrap_or_default().0.to_owned(),
+        _ => format!("{command}\n{document}").trim_end().to_owned(),
+    }
 }
 
 impl BuiltImage {

@@ -232,6 +232,17 @@ pub(super) fn start(
     }
     build_failures::check(&built, service, import)?;
     dockerfile::run_steps(&built, service, &mut start.system, import)?;
+    report_unsupported(service, import);
+    if is_member && (start.version.is_none() || start.is_old) {
+        let last = image.rsplit('/').next().unwrap_or(&image);
+        let place = service.image.as_ref().map_or(service.place, |(_, place)| *place);
+        import.ignore(&format!("the tag of the image {last}: Redis 7.0.15 is simulated"), place);
+    }
+    start_image(service, kind, entrypoint, command, start, import)
+}
+
+/// Reports the keys of a service that Docker refuses, or that rcsim cannot simulate.
+fn report_unsupported(service: &Service, import: &mut Import<'_>) {
     if let Some((why, place)) = &service.conflict {
         let message = format!("Docker does not start \"{}\": {why}", service.name);
         import.error(code::NOT_COMPOSE, *place, message).help("leave it out");
@@ -240,11 +251,17 @@ pub(super) fn start(
         let message = "a post_start command that calls redis-cli is not simulated";
         import.error(code::NOT_SIMULATED, place, message).help("move it to a service of its own");
     }
-    if is_member && (start.version.is_none() || start.is_old) {
-        let last = image.rsplit('/').next().unwrap_or(&image);
-        let place = service.image.as_ref().map_or(service.place, |(_, place)| *place);
-        import.ignore(&format!("the tag of the image {last}: Redis 7.0.15 is simulated"), place);
-    }
+}
+
+/// Starts what a known image does by itself, unless the service replaces that with a command of its own.
+fn start_image(
+    service: &Service,
+    kind: ImageKind,
+    entrypoint: Option<Vec<String>>,
+    command: Option<Vec<String>>,
+    mut start: ContainerStart,
+    import: &mut Import<'_>,
+) -> Option<ContainerStart> {
     let own = command.as_deref().unwrap_or_default();
     let is_of_image =
         |word: &String| word.contains("entrypoint") && launch::program_file(word, &start, import).is_none();
@@ -286,7 +303,8 @@ pub(super) fn start(
         _ => launch::start(
             service,
             kind,
-            (entrypoint, command),
+            entrypoint,
+            command,
             ContainerStart { is_ready_made: false, ..start },
             import,
         ),

@@ -18,7 +18,8 @@ const LINE_END_HELP: &str = "save the file with the line ends of Linux (LF)";
 pub(super) fn start(
     service: &Service,
     kind: ImageKind,
-    (entrypoint, command): (Option<Vec<String>>, Option<Vec<String>>),
+    entrypoint: Option<Vec<String>>,
+    command: Option<Vec<String>>,
     mut start: ContainerStart,
     import: &mut Import<'_>,
 ) -> Option<ContainerStart> {

@@ -65,7 +65,7 @@ pub(super) fn project(project: &ComposeProject, import: &mut Import<'_>) -> Opti
     }
     import.project_name = project_name(&all, folder, place, import)?;
     import.main_file.clone_from(&files[0]);
-    combine(all, folder, &mut files.iter().map(|path| paths::normalized(path)).collect(), (place, 0), import)
+    combine(all, folder, &mut files.iter().map(|path| paths::normalized(path)).collect(), place, 0, import)
 }
 
 /// The files that Docker reads without `-f`. A file that the user named takes the place of the one that Docker would find.
@@ -214,7 +214,8 @@ fn combine(
     documents: Vec<TreeNode>,
     folder: &str,
     open: &mut Vec<String>,
-    (place, depth): (TextRange, usize),
+    place: TextRange,
+    depth: usize,
     import: &mut Import<'_>,
 ) -> Option<TreeNode> {
     let base = Base { folder, surroundings: import.surroundings };
@@ -281,7 +282,7 @@ fn included(
         all.extend(documents(path, element.place, import)?);
     }
     open.push(files[0].clone());
-    let mut root = combine(all, &folder, open, (element.place, depth), import)?;
+    let mut root = combine(all, &folder, open, element.place, depth, import)?;
     open.pop();
     resolve_listed_variables(&mut root, import)?;
     import.variables.layers.pop();

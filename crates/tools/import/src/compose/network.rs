@@ -13,7 +13,7 @@ use super::{Import, plain, spec};
 /// The network of services without a network.
 const DEFAULT: &str = "default";
 /// Docker's subnet for the first network without one.
-const DEFAULT_SUBNET: (Ipv4Addr, u8) = (Ipv4Addr::new(172, 18, 0, 0), 16);
+const DEFAULT_SUBNET: Subnet = Subnet { first: Ipv4Addr::new(172, 18, 0, 0), bits: 16 };
 
 /// The address of the machine in Docker's default bridge.
 const DEFAULT_BRIDGE: Ipv4Addr = Ipv4Addr::new(172, 17, 0, 1);
@@ -21,8 +21,8 @@ const DEFAULT_BRIDGE: Ipv4Addr = Ipv4Addr::new(172, 17, 0, 1);
 /// One network.
 pub(super) struct ComposeNetwork {
     name: String,
-    /// The subnet: first address and prefix length. That of an external network may be unknown.
-    subnet: Option<(Ipv4Addr, u8)>,
+    /// The subnet of an external network may be unknown.
+    subnet: Option<Subnet>,
     /// Whether the file gives the subnet.
     has_own_subnet: bool,
     /// Whether the file moves the gateway away from the first address.
@@ -96,7 +96,7 @@ pub(super) fn read(node: Option<&TreeNode>, import: &mut Import<'_>) -> Vec<Comp
     networks
 }
 
-fn subnet(network: &TreeNode, import: &mut Import<'_>) -> Option<(Ipv4Addr, u8)> {
+fn subnet(network: &TreeNode, import: &mut Import<'_>) -> Option<Subnet> {
     let config = network.get("ipam")?.get("config")?;
     let subnets = config.elements().iter().filter_map(|config| config.get("subnet"));
     // One of IPv6 may stand beside it.
@@ -105,14 +105,16 @@ fn subnet(network: &TreeNode, import: &mut Import<'_>) -> Option<(Ipv4Addr, u8)>
     let parsed = text.split_once('/').and_then(|(first, bits)| {
         let first: Ipv4Addr = first.parse().ok()?;
         let bits: u8 = bits.parse().ok()?;
-        (8..=30).contains(&bits).then_some((first, bits))
+        (8..=30).contains(&bits).then_some(Subnet { first, bits })
     });
-    if let Some((first, bits)) = parsed.filter(|(first, bits)| u32::from(*first) << bits != 0) {
+    if let Some(Subnet { first, bits }) = parsed
+        && u32::from(first) << bits != 0
+    {
         let start = Ipv4Addr::from(u32::from(first) >> (32 - bits) << (32 - bits));
         import.assume(format!(
             "Docker 25 and later refuse the subnet {text}, and start nothing: write {start}/{bits}"
         ));
-    } else if parsed.is_some_and(|subnet| holds(subnet, DEFAULT_BRIDGE)) {
+    } else if parsed.is_some_and(|subnet| subnet.holds(DEFAULT_BRIDGE)) {
         import.assume(format!("the subnet {text} overlaps Docker's default bridge; unless that has been moved, Docker starts nothing"));
     }
     if parsed.is_none() {
@@ -122,14 +124,30 @@ fn subnet(network: &TreeNode, import: &mut Import<'_>) -> Option<(Ipv4Addr, u8)>
     parsed
 }
 
-fn holds((first, bits): (Ipv4Addr, u8), address: Ipv4Addr) -> bool {
-    (u32::from(first) ^ u32::from(address)) >> (32 - bits) == 0
+/// A range of IPv4 addresses, such as 172.18.0.0/16.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Subnet {
+    first: Ipv4Addr,
+    /// The length of the prefix.
+    bits: u8,
 }
 
-/// The available host addresses, without that of the gateway.
-fn addresses((first, bits): (Ipv4Addr, u8)) -> impl Iterator<Item = IpAddr> {
-    let base = u32::from(first) >> (32 - bits) << (32 - bits);
-    (2..(1 << (32 - bits)) - 1).map(move |host| IpAddr::V4(Ipv4Addr::from(base + host)))
+impl Subnet {
+    fn holds(self, address: Ipv4Addr) -> bool {
+        (u32::from(self.first) ^ u32::from(address)) >> (32 - self.bits) == 0
+    }
+
+    /// The address that Docker gives to the machine.
+    fn gateway(self) -> Ipv4Addr {
+        Ipv4Addr::from(u32::from(self.first).wrapping_add(1))
+    }
+
+    /// The available host addresses, without that of the gateway.
+    fn addresses(self) -> impl Iterator<Item = IpAddr> {
+        let host_bits = 32 - self.bits;
+        let base = u32::from(self.first) >> host_bits << host_bits;
+        (2..(1 << host_bits) - 1).map(move |host| IpAddr::V4(Ipv4Addr::from(base + host)))
+    }
 }
 
 /// The networks of a service. Its names in them are added to `aliases`.
@@ -280,13 +298,13 @@ fn in_networks(file: &File, owners: &[(&Service, u32)], import: &mut Import<'_>)
             }
             None => {
                 let near = reserved.iter().find_map(|address| match address {
-                    IpAddr::V4(address) => Some((*address, 24)),
+                    IpAddr::V4(address) => Some(Subnet { first: *address, bits: 24 }),
                     IpAddr::V6(_) => None,
                 });
                 let subnet = network.subnet.or(near).unwrap_or(DEFAULT_SUBNET);
                 unused
                     .entry(subnet)
-                    .or_insert_with(|| addresses(subnet))
+                    .or_insert_with(|| subnet.addresses())
                     .find(|address| !taken.contains(address) && !reserved.contains(address))?
             }
         };
@@ -311,18 +329,17 @@ fn check(network: &ComposeNetwork, address: IpAddr, place: TextRange, import: &m
         import.error(code::NOT_COMPOSE, place, message).help("add ipam.config with a subnet to the network");
     } else if network.has_own_subnet
         && !network.has_own_gateway
-        && network
-            .subnet
-            .is_some_and(|(first, _)| address == Ipv4Addr::from(u32::from(first).wrapping_add(1)))
+        && network.subnet.is_some_and(|subnet| address == subnet.gateway())
     {
         let message = format!(
             "Docker does not start this service: {address} is the gateway of \"{}\" (address already in use)",
             network.name
         );
         import.error(code::NOT_COMPOSE, place, message).help("take another address");
-    } else if let (IpAddr::V4(address), Some((first, bits))) = (address, network.subnet)
-        && !holds((first, bits), address)
+    } else if let (IpAddr::V4(address), Some(subnet)) = (address, network.subnet)
+        && !subnet.holds(address)
     {
+        let Subnet { first, bits } = subnet;
         let message = format!("{address} is not in the subnet {first}/{bits} of \"{}\"", network.name);
         import.error(code::NOT_COMPOSE, place, message);
     }
@@ -332,7 +349,7 @@ fn check(network: &ComposeNetwork, address: IpAddr, place: TextRange, import: &m
 pub(super) fn is_gateway(file: &File, address: IpAddr) -> bool {
     let subnets =
         file.networks.iter().filter(|it| it.has_own_subnet && !it.has_own_gateway).filter_map(|it| it.subnet);
-    let mut gateways = subnets.map(|(first, _)| Ipv4Addr::from(u32::from(first).wrapping_add(1)));
+    let mut gateways = subnets.map(Subnet::gateway);
     address == DEFAULT_BRIDGE || gateways.any(|gateway| address == gateway)
 }
 
@@ -353,7 +370,7 @@ pub(super) fn is_in_networks(file: &File, address: IpAddr) -> bool {
         .filter(used)
         .filter_map(|network| network.subnet)
         // The first address is the gateway, which is the machine.
-        .any(|subnet| holds(subnet, address) && u32::from(address) != u32::from(subnet.0).wrapping_add(1))
+        .any(|subnet| subnet.holds(address) && address != subnet.gateway())
 }
 
 /// Checks that containers have a network in common. Each has the place of its service.

@@ -103,14 +103,7 @@ pub(super) fn read(field: &Field, declared: &Declared, import: &mut Import<'_>) 
     }
     let networks = network::uses(node.get("networks"), &mut aliases, import);
     let text = |key: &str| node.get(key).and_then(plain);
-    let deploy = node.get("deploy");
-    let count = deploy.and_then(|deploy| deploy.get("replicas")).or(node.get("scale")).and_then(plain);
-    let replicas = count.and_then(|count| count.parse::<u32>().ok()).unwrap_or(1);
-    if replicas > MOST_REPLICAS {
-        let message =
-            format!("{replicas} containers of one service are too many: {MOST_REPLICAS} are simulated");
-        import.error(code::NOT_SIMULATED, field.key_place, message);
-    }
+    let replicas = replicas(field, import);
     if let Some(signal) =
         node.get("stop_signal").filter(|node| !plain(node).is_some_and(|it| it.ends_with("TERM")))
     {
@@ -137,7 +130,7 @@ pub(super) fn read(field: &Field, declared: &Declared, import: &mut Import<'_>) 
         health: health::read(node),
         hostname: text("hostname"),
         restart: text("restart").unwrap_or_else(|| "no".to_owned()),
-        replicas: replicas.min(MOST_REPLICAS),
+        replicas,
         conflict: super::consistency::engine_conflict(node),
         user: text("user"),
         has_open_input: ["tty", "stdin_open"].iter().any(|key| text(key).is_some_and(|it| it == "true")),
@@ -146,6 +139,20 @@ pub(super) fn read(field: &Field, declared: &Declared, import: &mut Import<'_>) 
             .filter(|hooks| names_redis(&flattened(hooks)))
             .map(|hooks| hooks.place),
     })
+}
+
+/// The number of containers of a service. More than rcsim simulates are reported as an error.
+fn replicas(field: &Field, import: &mut Import<'_>) -> u32 {
+    let node = &field.value;
+    let deploy = node.get("deploy");
+    let count = deploy.and_then(|deploy| deploy.get("replicas")).or(node.get("scale")).and_then(plain);
+    let replicas = count.and_then(|count| count.parse::<u32>().ok()).unwrap_or(1);
+    if replicas > MOST_REPLICAS {
+        let message =
+            format!("{replicas} containers of one service are too many: {MOST_REPLICAS} are simulated");
+        import.error(code::NOT_SIMULATED, field.key_place, message);
+    }
+    replicas.min(MOST_REPLICAS)
 }
 
 fn build(node: &TreeNode) -> Build {

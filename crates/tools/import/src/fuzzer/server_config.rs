@@ -60,7 +60,7 @@ pub(super) fn read(
             match reader.split(&line).and_then(|words| reader.take(&words, &mut settings)) {
                 Ok(LineMeaning::Set(set)) => {
                     let value = settings.get(set).unwrap_or_default();
-                    if has((&name, &value), versions, field, import) && !names.contains(&set) {
+                    if has(&name, &value, versions, field, import) && !names.contains(&set) {
                         names.push(set);
                     }
                 }
@@ -94,7 +94,7 @@ pub(super) fn read(
 }
 
 /// Whether the setting has an effect in these versions.
-fn has((name, value): (&str, &str), versions: &[Version], field: &Field, import: &mut FuzzerImport) -> bool {
+fn has(name: &str, value: &str, versions: &[Version], field: &Field, import: &mut FuzzerImport) -> bool {
     let Some(directive) = Settings::directive(name) else { return false };
     let refusal = |version: &Version| {
         let reason = Settings::of(*version).set_in(Releases::of(*version), name, value).err()?.reason;
