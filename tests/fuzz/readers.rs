@@ -12,7 +12,7 @@ use rcsim_doctor::{ClusterState, Input};
 use rcsim_formats::rdb;
 use rcsim_import::compose::{ComposeOptions, ComposeProject, Imported, Surroundings};
 use rcsim_import::fuzzer::{import_fuzzer, is_fuzzer_file};
-use rcsim_logs::{Night, NightExplanation, Window};
+use rcsim_logs::{IncidentExplanation, LoggedIncident, Window};
 use rcsim_protocol::Model::{Redis8, Redis70, Valkey91};
 use rcsim_protocol::bus::codec;
 use rcsim_protocol::resp::{CommandDecoder, CommandLimits, ReplyDecoder};
@@ -75,11 +75,11 @@ pub fn logs(bytes: &[u8]) {
     if logs.iter().all(|log| log.activity.is_empty()) {
         return;
     }
-    let night = Night::of(logs);
-    let explanation = NightExplanation::of(&night, None);
-    let (scenario, assumed) = rcsim_logs::scenario(&night, &explanation);
-    rcsim_logs::report(&night, &explanation, &assumed);
-    rcsim_logs::answer::to_json(&night, &explanation);
+    let incident = LoggedIncident::of(logs);
+    let explanation = IncidentExplanation::of(&incident, None);
+    let (scenario, assumed) = rcsim_logs::scenario(&incident, &explanation);
+    rcsim_logs::report(&incident, &explanation, &assumed);
+    rcsim_logs::answer::to_json(&incident, &explanation);
     read_back(&scenario);
 }
 

@@ -2,7 +2,7 @@
 
 use rcsim_explore::ablation::mutations::MUTATIONS;
 use rcsim_explore::ablation::proofs::{EXPECTATION, HARMLESS, PROOFS, Proof, proofs_of, why_harmless};
-use rcsim_explore::ablation::{self, Trial, story};
+use rcsim_explore::ablation::{self, RuleTrial, story};
 use rcsim_explore::{Control, ScenarioSize, Seeds};
 use rcsim_observe::{Finding, FindingKind};
 use rcsim_protocol::{Rule, RuleSet};
@@ -29,9 +29,9 @@ fn what_a_rule_refers_to_is_there() {
 }
 
 /// The scenario of a proof, with faithful nodes.
-fn trial(place: &str) -> Trial {
+fn trial(place: &str) -> RuleTrial {
     let committed = committed::SCENARIOS.iter().find(|committed| committed.name == place);
-    let committed = committed.map(|committed| Trial::new(place, committed.scenario.clone()));
+    let committed = committed.map(|committed| RuleTrial::new(place, committed.scenario.clone()));
     committed
         .or_else(|| ablation::trials().into_iter().find(|trial| trial.name == place))
         .unwrap_or_else(|| panic!("there is no trial and no scenario {place}"))

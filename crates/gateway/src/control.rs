@@ -298,7 +298,10 @@ impl Gateway {
         let addition = self.read_entry(&entry, defaults)?;
         let id = addition.entries[0].id.clone();
         let acts_now = matches!(first.when, When::At(_));
-        let exit = first.action.program().and_then(|program| program.exit).filter(|_| acts_now);
+        let exit = match first.action.program() {
+            Some(program) if acts_now => program.exit,
+            _ => None,
+        };
         // Earlier warnings are not about this action.
         if let Some(servers) = &mut self.real_servers {
             servers.collect_warnings(&mut self.simulation);

@@ -223,7 +223,10 @@ impl Injections {
     pub(crate) fn take_reply_instead_of(&mut self, received: &Received) -> Option<InjectedReply> {
         let Received::Reply(connection, Reply::Error(text)) = received else { return None };
         let is_rejection = text.contains(STAND_IN) || text.contains(EXEC_REJECTION);
-        self.in_flight.get_mut(connection).filter(|_| is_rejection)?.pop_front()
+        if !is_rejection {
+            return None;
+        }
+        self.in_flight.get_mut(connection)?.pop_front()
     }
 
     pub(crate) fn forget_connection(&mut self, connection: u32) {

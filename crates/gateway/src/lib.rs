@@ -1,4 +1,4 @@
-//! Real sockets in front of a simulated cluster, for Redis clients in any language.
+//! Puts real sockets in front of a simulated cluster, so that Redis clients in any language can connect to it.
 //!
 //! ```no_run
 //! use rcsim_gateway::{Gateway, Pace};
@@ -15,10 +15,10 @@
 //! | Module | Contents |
 //! |---|---|
 //! | [`Gateway`] | the main loop: sockets, time, replies |
-//! | [`BackgroundGateway`] | the same in a thread of its own, for tests |
+//! | [`BackgroundGateway`] | a gateway in a thread of its own, for tests |
 //! | `control` | executes orders, and describes the cluster as JSON |
 //! | `operations`, `membership` | failover, reshard, move-slot and reboot; adding and removing nodes |
-//! | `operator` | the program that sends the commands for these |
+//! | `operator` | the program that sends the commands of these operations |
 //! | `command_faults`, `injected_replies`, `command_filter` | faults that a client's command triggers |
 //! | `connection_faults`, `pieces` | connections that are killed or dropped, and replies in pieces |
 //! | `client_log`, `activity`, `lost_writes` | the clients' side of the story |

@@ -52,7 +52,10 @@ impl Port {
     /// the backlog.
     pub(crate) fn accept(&mut self) -> io::Result<TcpStream> {
         let is_open = self.is_readable && self.outcome != ConnectOutcome::Refused;
-        let accepted = self.listener.as_ref().filter(|_| is_open).ok_or(io::ErrorKind::WouldBlock)?.accept();
+        let accepted = match &self.listener {
+            Some(listener) if is_open => listener.accept(),
+            _ => return Err(io::ErrorKind::WouldBlock.into()),
+        };
         self.is_readable = !accepted.as_ref().is_err_and(|error| error.kind() == io::ErrorKind::WouldBlock);
         accepted.map(|(socket, _)| socket)
     }

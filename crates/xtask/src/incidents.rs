@@ -4,7 +4,7 @@
 //!
 //! | module | contents |
 //! |---|---|
-//! | `night` | random faults, and the logs that the servers write |
+//! | `generated` | random faults, and the logs that the servers write |
 //! | `logs` | compares the inferred faults with the real ones |
 //! | `damage` | a cluster with keys, broken at random |
 //! | `ailment` | faults that no node table shows |
@@ -16,8 +16,8 @@ mod advice;
 mod ailment;
 mod damage;
 mod doctor;
+mod generated;
 mod logs;
-mod night;
 mod staged;
 
 use std::path::PathBuf;

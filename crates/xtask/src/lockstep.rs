@@ -57,7 +57,7 @@ pub(crate) struct LockstepArguments {
 
 /// The result of comparing one process.
 #[derive(Debug, Default)]
-struct Outcome {
+struct ProcessComparison {
     host_name: String,
     counts: Counts,
     /// The reason why the comparison ended before the process did.
@@ -131,7 +131,7 @@ pub(crate) fn lockstep(arguments: &LockstepArguments) -> Result<(), String> {
     }
 }
 
-fn differs(outcomes: &[Outcome]) -> bool {
+fn differs(outcomes: &[ProcessComparison]) -> bool {
     outcomes.iter().any(|outcome| matches!(outcome.stop, Some(Stop::Differs { .. })))
 }
 
@@ -160,25 +160,25 @@ fn record_run(
 }
 
 /// Compares each transcript with the model of the binary's version, `without` these safeguards.
-fn compare_all(binary: &dyn Binary, transcripts: &[Transcript], without: RuleSet) -> Vec<Outcome> {
+fn compare_all(binary: &dyn Binary, transcripts: &[Transcript], without: RuleSet) -> Vec<ProcessComparison> {
     let behaviour = Behaviour { version: rcsim_runner::closest_version(binary).into(), without };
     let release = Release::closest_to_server(&binary.identity().product, &binary.identity().release);
     transcripts.iter().map(|transcript| replay::compare(transcript, behaviour, release)).collect()
 }
 
-fn print_run(path: &Path, seed: u64, result: &Result<Vec<Outcome>, ServerError>) {
+fn print_run(path: &Path, seed: u64, result: &Result<Vec<ProcessComparison>, ServerError>) {
     let run = format!("{} --seed {seed}", path.display());
     let Ok(outcomes) = result.as_ref().inspect_err(|error| println!("{run} cannot run: {error}\n")) else {
         return;
     };
-    for Outcome { host_name, at_ms, stop, .. } in outcomes {
+    for ProcessComparison { host_name, at_ms, stop, .. } in outcomes {
         if let Some(Stop::Differs { subject, details }) = stop {
             println!("{run}: {host_name}, {at_ms} ms after its start, differs in {subject}: {details}\n");
         }
     }
 }
 
-fn print_totals(runs: &[Vec<Outcome>]) {
+fn print_totals(runs: &[Vec<ProcessComparison>]) {
     let outcomes = runs.iter().flatten();
     let total = |count: fn(Counts) -> u64| outcomes.clone().map(|it| count(it.counts)).sum::<u64>();
     let compared = runs.len();

@@ -1,6 +1,6 @@
 //! Chores of the project: `cargo xtask <chore>`.
 //!
-//! | module | what it does |
+//! | Module | Contents |
 //! |---|---|
 //! | `fidelity` | compares simulated failovers, partitions and traffic with the measurements of real servers |
 //! | `differential` | compares replies of a node with those of a real server, command by command |
@@ -12,7 +12,7 @@
 //! | `rules` | prints which rule is cited where |
 //! | `bench` | runs the benchmark of the command |
 //!
-//! The one place beside a user's own tests where several runs go on at the same time.
+//! Some of these tasks execute several runs at the same time, each on a thread of its own.
 
 mod bench;
 mod differences;

@@ -203,7 +203,10 @@ fn id(word: &str) -> Option<Id> {
     let (prefix, number) = word.split_once('-')?;
     let is_prefix =
         (2..=LONGEST_PREFIX).contains(&prefix.len()) && prefix.bytes().all(|c| c.is_ascii_uppercase());
-    Some((prefix.to_owned(), number.parse().ok().filter(|_| is_prefix)?))
+    if !is_prefix {
+        return None;
+    }
+    Some((prefix.to_owned(), number.parse().ok()?))
 }
 
 /// Shows every source file below a folder.

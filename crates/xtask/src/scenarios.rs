@@ -42,16 +42,16 @@ pub(crate) struct ScenariosArguments {
 
 /// The parts of a run's result that do not depend on times and counts.
 #[derive(Debug, PartialEq, Eq)]
-struct Outcome {
+struct RunOutline {
     verdict: Verdict,
     /// The invariant of each finding, with its known weakness.
     findings: BTreeSet<(String, Option<&'static str>)>,
     expectations: Vec<Option<bool>>,
 }
 
-impl Outcome {
-    fn of(summary: &Summary) -> Outcome {
-        Outcome {
+impl RunOutline {
+    fn of(summary: &Summary) -> RunOutline {
+        RunOutline {
             verdict: summary.verdict,
             findings: summary.findings.iter().map(|finding| (finding.id.clone(), finding.known_as)).collect(),
             expectations: summary.expectations.iter().map(|expectation| expectation.held).collect(),
@@ -166,15 +166,15 @@ fn compare(
     if arguments.twice && !run_binary(0).is_ok_and(|again| again.fingerprint == binary.fingerprint) {
         return Comparison::NotDeterministic;
     }
-    let of_model = Outcome::of(&model);
-    let of_binary = Outcome::of(&binary);
+    let of_model = RunOutline::of(&model);
+    let of_binary = RunOutline::of(&binary);
     if of_model == of_binary {
         return Comparison::Equal;
     }
-    let model_shows_it = (1..MODEL_SEEDS).any(|offset| Outcome::of(&run_model(offset)) == of_binary);
+    let model_shows_it = (1..MODEL_SEEDS).any(|offset| RunOutline::of(&run_model(offset)) == of_binary);
     if model_shows_it
         && (1..arguments.seeds)
-            .any(|offset| run_binary(offset).is_ok_and(|run| Outcome::of(&run) == of_model))
+            .any(|offset| run_binary(offset).is_ok_and(|run| RunOutline::of(&run) == of_model))
     {
         return Comparison::EqualOverSeeds;
     }
@@ -205,7 +205,7 @@ fn describe(model: &Summary, binary: &Summary) -> String {
         binary.verdict.name()
     );
     for (side, one, other) in [("model", model, binary), ("binary", binary, model)] {
-        let mut known = Outcome::of(other).findings;
+        let mut known = RunOutline::of(other).findings;
         for finding in one.findings.iter().filter(|finding| !finding.id.starts_with("expect")) {
             if known.insert((finding.id.clone(), finding.known_as)) {
                 let weakness = finding.known_as.unwrap_or("no known weakness");

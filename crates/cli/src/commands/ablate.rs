@@ -5,7 +5,7 @@ mod blind;
 use std::sync::atomic::Ordering;
 
 use rcsim_explore::ablation::mutations::MUTATIONS;
-use rcsim_explore::ablation::{self, Ablated, Trial, proofs, story};
+use rcsim_explore::ablation::{self, Ablated, RuleTrial, proofs, story};
 use rcsim_explore::{Control, Seeds, ShrinkStop};
 use rcsim_protocol::phrases::counted_with_commas;
 use rcsim_protocol::{Rule, RuleSet, SharedSort};
@@ -26,7 +26,7 @@ struct AblationSubject {
     /// The title in tables.
     title: String,
     rules: RuleSet,
-    trials: Vec<Trial>,
+    trials: Vec<RuleTrial>,
 }
 
 /// Tests some rules, or all of them one by one, and prints the results.
@@ -67,7 +67,7 @@ pub(crate) fn ablate(arguments: &AblateArguments, terminal: &Terminal) -> Result
 /// What to test: the given rules together, the thirty mutations, or one rule after the other.
 fn subjects(
     arguments: &AblateArguments,
-    given: Option<&Trial>,
+    given: Option<&RuleTrial>,
     terminal: &Terminal,
 ) -> Result<Vec<AblationSubject>, CommandError> {
     let subject = |title: String, rules: RuleSet| {
@@ -91,7 +91,7 @@ fn subjects(
 }
 
 /// The scenario with a known proof for these rules, or all trials.
-fn places(rules: RuleSet, terminal: &Terminal) -> Result<Vec<Trial>, CommandError> {
+fn places(rules: RuleSet, terminal: &Terminal) -> Result<Vec<RuleTrial>, CommandError> {
     match proofs::proofs_of(rules).next() {
         Some(proof) => Ok(vec![trial(proof.place, terminal)?]),
         None => Ok(ablation::trials()),
@@ -99,14 +99,14 @@ fn places(rules: RuleSet, terminal: &Terminal) -> Result<Vec<Trial>, CommandErro
 }
 
 /// One of the trials, or a scenario as a trial.
-fn trial(name: &str, terminal: &Terminal) -> Result<Trial, CommandError> {
+fn trial(name: &str, terminal: &Terminal) -> Result<RuleTrial, CommandError> {
     if let Some(trial) = ablation::trials().into_iter().find(|trial| trial.name == name) {
         return Ok(trial);
     }
     let found = source::find(Some(name))?;
     let (scenario, _) = source::for_many_seeds(&found, &Default::default(), terminal)?;
     let name = library::find(&found.name).map_or(name, |embedded| embedded.name);
-    Ok(Trial::new(name, scenario))
+    Ok(RuleTrial::new(name, scenario))
 }
 
 fn names(rules: RuleSet) -> String {
@@ -157,7 +157,7 @@ fn total(firsts: &mut [u64], watch: Stopwatch) -> String {
 /// rules.
 fn explain(
     rules: RuleSet,
-    given: Option<Trial>,
+    given: Option<RuleTrial>,
     seeds: Seeds,
     control: &Control<'_>,
     arguments: &AblateArguments,

@@ -123,8 +123,10 @@ pub(crate) fn merge(arguments: &MergeArguments, terminal: &Terminal) -> Result<E
         false => check_same_binaries(&arguments.parts[0], &first, &OpenBuilds::open(&builds)?)?,
     }
     let runs_programs = first.scenario.runs_programs();
-    for path in arguments.parts.iter().filter(|_| runs_programs) {
-        accept_program(&Folder::open_to_read(path).map_err(because)?.0, &first, terminal)?;
+    if runs_programs {
+        for path in &arguments.parts {
+            accept_program(&Folder::open_to_read(path).map_err(because)?.0, &first, terminal)?;
+        }
     }
     let (mut folder, description, mut swept) =
         rcsim_explore::merge(&arguments.parts, &arguments.out).map_err(because)?;

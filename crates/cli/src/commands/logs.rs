@@ -4,7 +4,7 @@ use std::fs::File;
 use std::io::{self, BufRead, BufReader};
 use std::path::Path;
 
-use rcsim_logs::{Log, Night, NightExplanation, Window, answer, read, report, scenario};
+use rcsim_logs::{IncidentExplanation, Log, LoggedIncident, Window, answer, read, report, scenario};
 
 use crate::exit::{CommandError, Exit};
 use crate::input::arguments::{LogsArguments, LogsFormat};
@@ -41,17 +41,17 @@ pub(crate) fn import(arguments: &LogsArguments, terminal: &Terminal) -> Result<E
         return Err(CommandError::Message(why.to_owned()));
     }
     rcsim_logs::check_node_count(&logs).map_err(|error| CommandError::Message(error.to_string()))?;
-    let night = Night::of(logs);
+    let incident = LoggedIncident::of(logs);
     let timeout_ms = arguments.node_timeout.and_then(|timeout| i64::try_from(timeout.as_millis()).ok());
-    let explanation = NightExplanation::of(&night, timeout_ms);
-    let (scenario, mut assumed) = scenario(&night, &explanation);
+    let explanation = IncidentExplanation::of(&incident, timeout_ms);
+    let (scenario, mut assumed) = scenario(&incident, &explanation);
     // These are assumptions of the scenario, not of the answer.
     if out.is_none() {
         assumed.clear();
     }
     match arguments.format {
-        LogsFormat::Human => terminal.result(&report(&night, &explanation, &assumed))?,
-        LogsFormat::Json => terminal.exact(&format!("{:#}\n", answer::to_json(&night, &explanation)))?,
+        LogsFormat::Human => terminal.result(&report(&incident, &explanation, &assumed))?,
+        LogsFormat::Json => terminal.exact(&format!("{:#}\n", answer::to_json(&incident, &explanation)))?,
     }
     match out {
         Some(out) => {

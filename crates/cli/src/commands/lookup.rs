@@ -233,9 +233,9 @@ fn advice(code: &str) -> String {
     if let [(_, first), .., (_, last)] = siblings[..] {
         return format!("the first code of this kind is {first}, and the last is {last}");
     }
-    match nearest(code, known.iter().map(String::as_str)).filter(|_| letters.len() > 2) {
-        Some(similar) => format!("did you mean {similar}?"),
-        None => "`rcsim lookup` lists the kinds of codes".to_owned(),
+    match nearest(code, known.iter().map(String::as_str)) {
+        Some(similar) if letters.len() > 2 => format!("did you mean {similar}?"),
+        _ => "`rcsim lookup` lists the kinds of codes".to_owned(),
     }
 }
 

@@ -77,7 +77,7 @@ struct RunResult {
     summary: Summary,
     binaries: BinaryReport,
     /// The run took this much real time, in milliseconds.
-    wall_ms: u64,
+    wall_ms: f64,
     /// The run is recorded only if `--html` asks for a page.
     recording: Option<Recording>,
 }

@@ -35,11 +35,10 @@ pub(crate) fn protect_words(words: &[String]) -> Result<(), CommandError> {
 
 /// Fails if a program has read the file that an output is about to replace. Only its runs show what it imports.
 pub(crate) fn protect_from(output: &Path) -> Result<(), CommandError> {
-    let dependencies = LAUNCHER
-        .get()
-        .filter(|_| output.exists())
-        .map(|launcher| launcher.dependencies())
-        .unwrap_or_default();
+    let dependencies = match LAUNCHER.get() {
+        Some(launcher) if output.exists() => launcher.dependencies(),
+        _ => Default::default(),
+    };
     protect(&mut dependencies.iter().filter_map(|it| match it {
         Dependency::Path(path) => Some(Path::new(path)).filter(|path| used_files::is_same_file(path, output)),
         _ => None,

@@ -36,9 +36,11 @@ impl SweepPage {
         let Some(destination) = self.0 else { return Ok(()) };
         let folder = folder.map(Folder::path);
         let command = |seed| reproduction::of_seed(description, servers, folder, seed);
-        let again = match folder.filter(|_| swept.stop != SweepStop::Complete) {
-            Some(folder) => reproduction::of_resuming(description, folder, &servers.words()),
-            None => reproduction::of_sweep(description, &servers.words()),
+        let again = match folder {
+            Some(folder) if swept.stop != SweepStop::Complete => {
+                reproduction::of_resuming(description, folder, &servers.words())
+            }
+            _ => reproduction::of_sweep(description, &servers.words()),
         };
         let about = SweepInfo { command: &command, again, width: usize::MAX };
         // After Ctrl-C nobody wants to wait for more runs.

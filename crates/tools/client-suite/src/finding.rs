@@ -109,7 +109,7 @@ pub struct TestResult {
 
 /// The result of a test in a word.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Outcome {
+pub enum TestOutcome {
     /// Nothing was found.
     Passed,
     /// It passed, with a remark.
@@ -244,36 +244,36 @@ impl TestResult {
     }
 
     /// The result in a word.
-    pub fn outcome(&self) -> Outcome {
+    pub fn outcome(&self) -> TestOutcome {
         match self.failures().next() {
-            Some(_) if self.is_expected => Outcome::Expected,
-            Some(_) => Outcome::Failed,
-            None if self.obstacle.is_some() => Outcome::NotJudged,
-            None if self.findings.is_empty() => Outcome::Passed,
-            None => Outcome::Remark,
+            Some(_) if self.is_expected => TestOutcome::Expected,
+            Some(_) => TestOutcome::Failed,
+            None if self.obstacle.is_some() => TestOutcome::NotJudged,
+            None if self.findings.is_empty() => TestOutcome::Passed,
+            None => TestOutcome::Remark,
         }
     }
 }
 
-impl Outcome {
+impl TestOutcome {
     pub(crate) fn name(self) -> &'static str {
         match self {
-            Outcome::Passed => "passed",
-            Outcome::Remark => "remark",
-            Outcome::Failed => "failed",
-            Outcome::Expected => "expected-failure",
-            Outcome::NotJudged => "not-judged",
+            TestOutcome::Passed => "passed",
+            TestOutcome::Remark => "remark",
+            TestOutcome::Failed => "failed",
+            TestOutcome::Expected => "expected-failure",
+            TestOutcome::NotJudged => "not-judged",
         }
     }
 
     /// Its cell in the table.
     pub(crate) fn cell(self) -> &'static str {
         match self {
-            Outcome::Passed => "ok",
-            Outcome::Remark => "note",
-            Outcome::Failed => "FAIL",
-            Outcome::Expected => "xfail",
-            Outcome::NotJudged => "?",
+            TestOutcome::Passed => "ok",
+            TestOutcome::Remark => "note",
+            TestOutcome::Failed => "FAIL",
+            TestOutcome::Expected => "xfail",
+            TestOutcome::NotJudged => "?",
         }
     }
 }

@@ -38,7 +38,7 @@ mod workload;
 
 pub use adapter::{AdapterError, Greeting};
 pub use expected::ExpectedFailures;
-pub use finding::{Check, Finding, Outcome, Test, TestResult};
+pub use finding::{Check, Finding, Test, TestOutcome, TestResult};
 pub use suite::{Results, Selection, Suite, SuiteError};
 pub use trial::{OpenCluster, default_cluster};
 pub use workload::Workload;

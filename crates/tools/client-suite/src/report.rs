@@ -8,7 +8,7 @@ use rcsim_report::checks::{self, FailedCheck};
 use serde_json::{Value, json};
 
 use crate::finding::StoryLine;
-use crate::{Finding, Outcome, Results, Test, TestResult, Workload};
+use crate::{Finding, Results, Test, TestOutcome, TestResult, Workload};
 
 const NOTHING_TESTED: &str =
     "no fault was tested, because no chosen workload works in healthy; --expect cannot excuse that";
@@ -40,8 +40,8 @@ pub enum Verdict {
 impl Report<'_> {
     /// What the run comes to.
     pub fn verdict(&self) -> Verdict {
-        let is_open = |it: &TestResult| it.outcome() == Outcome::NotJudged && !it.is_expected;
-        match self.with(Outcome::Failed).next() {
+        let is_open = |it: &TestResult| it.outcome() == TestOutcome::NotJudged && !it.is_expected;
+        match self.with(TestOutcome::Failed).next() {
             Some(_) => Verdict::Failed,
             None if self.results.missing > 0 || self.results.tests.iter().any(is_open) => {
                 Verdict::Inconclusive
@@ -90,20 +90,25 @@ impl Report<'_> {
             let traceback = result.failures().next().map(|it| it.traceback.clone()).unwrap_or_default();
             let details =
                 [story(result, false), traceback, vec![(self.command)(&result.test)]].concat().join("\n");
-            let failure = result.failures().next().filter(|_| outcome == Outcome::Failed).map(|first| {
-                FailedCheck { kind: first.check.name().to_owned(), message: summary.clone(), details }
-            });
+            let failure = match result.failures().next() {
+                Some(first) if outcome == TestOutcome::Failed => Some(FailedCheck {
+                    kind: first.check.name().to_owned(),
+                    message: summary.clone(),
+                    details,
+                }),
+                _ => None,
+            };
             let skipped = match outcome {
-                Outcome::Expected => Some(format!("expected failure: {summary}")),
+                TestOutcome::Expected => Some(format!("expected failure: {summary}")),
                 _ => {
-                    if outcome == Outcome::NotJudged {
+                    if outcome == TestOutcome::NotJudged {
                         result.obstacle.clone()
                     } else {
                         None
                     }
                 }
             };
-            let warning = (outcome == Outcome::Remark).then_some(summary);
+            let warning = (outcome == TestOutcome::Remark).then_some(summary);
             checks::Check { name: title(result), failure, skipped, warning, ..checks::Check::default() }
         };
         self.results.tests.iter().map(check).collect()
@@ -128,13 +133,13 @@ impl Report<'_> {
     /// Whether expected failures of `healthy` have skipped tests, and no other test was judged.
     fn has_tested_nothing(&self) -> bool {
         let skips_others = |it: &TestResult| {
-            it.test.is_baseline() && it.outcome() == Outcome::Expected && !it.has_reached_end()
+            it.test.is_baseline() && it.outcome() == TestOutcome::Expected && !it.has_reached_end()
         };
-        self.with(Outcome::NotJudged).any(|it| it.is_expected)
-            && self.results.tests.iter().all(|it| it.outcome() == Outcome::NotJudged || skips_others(it))
+        self.with(TestOutcome::NotJudged).any(|it| it.is_expected)
+            && self.results.tests.iter().all(|it| it.outcome() == TestOutcome::NotJudged || skips_others(it))
     }
 
-    fn with(&self, outcome: Outcome) -> impl Iterator<Item = &TestResult> {
+    fn with(&self, outcome: TestOutcome) -> impl Iterator<Item = &TestResult> {
         self.results.tests.iter().filter(move |result| result.outcome() == outcome)
     }
 
@@ -162,19 +167,20 @@ impl Report<'_> {
     /// The lines with which every report ends: the verdict, and what it leaves open.
     fn conclusion(&self) -> Vec<String> {
         let kinds = [
-            (Outcome::Failed, "failed"),
-            (Outcome::Expected, "failed as expected"),
-            (Outcome::NotJudged, "not judged"),
-            (Outcome::Remark, "passed with a remark"),
-            (Outcome::Passed, "passed"),
+            (TestOutcome::Failed, "failed"),
+            (TestOutcome::Expected, "failed as expected"),
+            (TestOutcome::NotJudged, "not judged"),
+            (TestOutcome::Remark, "passed with a remark"),
+            (TestOutcome::Passed, "passed"),
         ];
         let counts = kinds.map(|(outcome, words)| (self.with(outcome).count(), words));
         let counts =
             counts.into_iter().chain([(self.results.missing, "not run")]).filter(|(count, _)| *count > 0);
         let counts: Vec<String> = counts.map(|(count, words)| format!("{count} {words}")).collect();
         let lacking = Workload::all().filter(|it| !self.results.greeting.workloads.contains(it));
-        let is_cured =
-            |it: &&TestResult| it.is_expected && matches!(it.outcome(), Outcome::Passed | Outcome::Remark);
+        let is_cured = |it: &&TestResult| {
+            it.is_expected && matches!(it.outcome(), TestOutcome::Passed | TestOutcome::Remark)
+        };
         let lists = [
             ("not tested, because the adapter lacks them", lacking.map(|it| it.name().to_owned()).collect()),
             ("expected to fail, but passed", self.results.tests.iter().filter(is_cured).map(title).collect()),

@@ -16,7 +16,7 @@ use crate::default_tests::runs_by_default;
 use crate::places::Places;
 use crate::trial::{self, Conditions};
 use crate::{
-    AdapterError, Check, ExpectedFailures, Greeting, OpenCluster, Outcome, Test, TestResult, Workload,
+    AdapterError, Check, ExpectedFailures, Greeting, OpenCluster, Test, TestOutcome, TestResult, Workload,
 };
 
 /// The least and the most situations in a random combination.
@@ -225,8 +225,9 @@ impl Run<'_> {
     /// another chance with fewer at once.
     fn in_two_passes(&self, tests: &[Chosen], unfit: &[Workload]) -> Result<Vec<TestResult>, AdapterError> {
         let mut results = self.in_parallel(tests, unfit, self.suite.jobs)?;
-        let is_open =
-            |it: &&mut TestResult| it.outcome() == Outcome::NotJudged && !unfit.contains(&it.test.workload);
+        let is_open = |it: &&mut TestResult| {
+            it.outcome() == TestOutcome::NotJudged && !unfit.contains(&it.test.workload)
+        };
         let open: Vec<&mut TestResult> = results.iter_mut().filter(is_open).collect();
         let again: Vec<Chosen> = open.iter().map(|it| (it.test.clone(), it.seed)).collect();
         self.done.fetch_sub(again.len(), Ordering::Relaxed);
@@ -276,7 +277,7 @@ impl Run<'_> {
 
     fn judge(&self, test: &Test, seed: Option<u64>) -> Judged {
         let Some(mut result) = self.confirmed(test)? else { return Ok(None) };
-        if seed.is_some() && result.outcome() == Outcome::Failed {
+        if seed.is_some() && result.outcome() == TestOutcome::Failed {
             result = self.shrunk(result)?;
         }
         Ok(Some(TestResult { seed, ..result }))
@@ -304,9 +305,11 @@ impl Run<'_> {
         for _ in 0..2 {
             let Some(again) = self.trial(test, false)? else { return Ok(None) };
             match (first.outcome(), again.outcome()) {
-                (Outcome::Failed, Outcome::NotJudged) => return Ok(Some(first)),
-                (Outcome::NotJudged, _) => return Ok(Some(with_crash_of(again, first))),
-                (_, Outcome::Failed | Outcome::Expected | Outcome::NotJudged) => return Ok(Some(again)),
+                (TestOutcome::Failed, TestOutcome::NotJudged) => return Ok(Some(first)),
+                (TestOutcome::NotJudged, _) => return Ok(Some(with_crash_of(again, first))),
+                (_, TestOutcome::Failed | TestOutcome::Expected | TestOutcome::NotJudged) => {
+                    return Ok(Some(again));
+                }
                 _ => good = again,
             }
         }
@@ -343,8 +346,8 @@ impl Run<'_> {
 
 fn is_in_doubt(result: &TestResult) -> bool {
     match result.outcome() {
-        Outcome::Failed => result.failures().all(|failure| failure.check.depends_on_time()),
-        outcome => outcome == Outcome::NotJudged,
+        TestOutcome::Failed => result.failures().all(|failure| failure.check.depends_on_time()),
+        outcome => outcome == TestOutcome::NotJudged,
     }
 }
 

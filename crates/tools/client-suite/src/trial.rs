@@ -92,7 +92,7 @@ pub(crate) fn run(
     let is_reused = process.is_used();
     let last_test = std::mem::replace(&mut process.last_test, test.name());
     let session = Session::new(&mut process, cluster, traffic, conditions.stop);
-    let mut trial = Trial::new(test, conditions, session, place, known_leak);
+    let mut trial = ClientTrial::new(test, conditions, session, place, known_leak);
     let ending = trial.play();
     trial.session.adapter.last_messages = std::mem::take(&mut trial.session.traffic.messages);
     let is_before_fault = test.is_baseline() || !trial.session.has_met_fault;
@@ -177,7 +177,7 @@ fn judge_exit(error: &AdapterError, moment: ExitMoment<'_>, log: &mut Log) -> Op
     }
 }
 
-struct Trial<'a> {
+struct ClientTrial<'a> {
     test: &'a Test,
     conditions: Conditions<'a>,
     session: Session<'a>,
@@ -199,15 +199,15 @@ struct Trial<'a> {
     left_open: u64,
 }
 
-impl<'a> Trial<'a> {
+impl<'a> ClientTrial<'a> {
     fn new(
         test: &'a Test,
         conditions: Conditions<'a>,
         session: Session<'a>,
         place: &'a Place<'a>,
         known_leak: u64,
-    ) -> Trial<'a> {
-        Trial {
+    ) -> ClientTrial<'a> {
+        ClientTrial {
             test,
             conditions,
             session,

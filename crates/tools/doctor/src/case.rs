@@ -105,10 +105,12 @@ pub(crate) fn cases(state: &ClusterState) -> Vec<Case> {
 
 /// Adds the cases that differ from the present ones by one change.
 fn vary(cases: &mut Vec<Case>, is_unknown: bool, change: impl Fn(&mut Case)) {
-    for mut case in cases.clone().into_iter().filter(|_| is_unknown) {
-        change(&mut case);
-        if !cases.contains(&case) {
-            cases.push(case);
+    if is_unknown {
+        for mut case in cases.clone() {
+            change(&mut case);
+            if !cases.contains(&case) {
+                cases.push(case);
+            }
         }
     }
 }
@@ -120,7 +122,10 @@ pub(crate) fn unseen_ends(state: &ClusterState) -> Vec<usize> {
         peer.is_some_and(|peer| peer.view.is_none() && peer.runs() && !peer.is_replica)
     };
     let shows_all_marks = state.views.iter().any(|view| view.source == Source::Check);
-    (0..state.open_slots.len()).filter(is_unseen).filter(|_| !shows_all_marks).collect()
+    if shows_all_marks {
+        return Vec::new();
+    }
+    (0..state.open_slots.len()).filter(is_unseen).collect()
 }
 
 /// The master whose keys a running master without slots may hold, because it may have been its replica.
@@ -145,9 +150,9 @@ fn shard_cases(state: &ClusterState, master: usize) -> Vec<Vec<(usize, Hidden)>>
         for replica in state.select(|other| other.master == Some(node.id)) {
             let options = replica_options(state, replica, master);
             let alike = unknowns.iter_mut().rfind(|(nodes, known)| *known == options && nodes[0] != master);
-            match alike.filter(|_| varied >= VARIED_REPLICAS) {
-                Some((nodes, _)) => nodes.push(replica),
-                None => {
+            match alike {
+                Some((nodes, _)) if varied >= VARIED_REPLICAS => nodes.push(replica),
+                _ => {
                     varied += usize::from(options.len() > 1);
                     unknowns.push((vec![replica], options));
                 }

@@ -23,7 +23,9 @@ pub(crate) fn diagnosis(state: &ClusterState) -> Vec<String> {
         sentences.extend(network(state));
         sentences.extend(missing_nodes(state));
         // Masters that claim the same slots do not count each other as voters.
-        sentences.extend(majority(state).filter(|_| !state.is_partial() && rivals(state).is_empty()));
+        if !state.is_partial() && rivals(state).is_empty() {
+            sentences.extend(majority(state));
+        }
     }
     sentences.extend(returned(state));
     sentences.extend(addresses(state));
@@ -263,7 +265,10 @@ fn rivals(state: &ClusterState) -> Vec<String> {
         let slots = slots_text(&rivals.slots);
         format!("{names} both claim {slots}{writes}{}", winner.unwrap_or_default())
     };
-    state.rivals.iter().filter(|_| !state.links.is_whole()).map(sentence).collect()
+    if state.links.is_whole() {
+        return Vec::new();
+    }
+    state.rivals.iter().map(sentence).collect()
 }
 
 fn stray_keys(state: &ClusterState) -> Vec<String> {

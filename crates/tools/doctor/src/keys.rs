@@ -66,27 +66,29 @@ impl Sample {
 /// The samples of a cluster.
 pub(crate) fn samples(state: &ClusterState) -> Vec<Sample> {
     let mut samples = Vec::new();
-    for slots in slot_classes(state).into_iter().filter(|_| !state.is_uncreated()) {
-        let tag = (0_u32..).find(|tag| slots.contains(key_slot(tag.to_string().as_bytes())));
-        let tag = tag.expect("every slot has a key");
-        let strays = state.stray_keys.iter().filter(|stray| stray.keys_in(&slots) > 0);
-        let mut kinds = data_of(state, &slots);
-        kinds.extend(strays.map(|stray| (Data::Stray(stray.node), with_replicas(state, stray.node))));
-        // Only MIGRATE and `--cluster fix` tell the databases apart.
-        let is_moving =
-            kinds.iter().any(|(data, _)| matches!(data, Data::Moved(_) | Data::Stray(_) | Data::Unowned));
-        let databases: &[bool] =
-            if is_moving && state.may_have_databases() { &[false, true] } else { &[false] };
-        for (data, copies) in kinds {
-            for &is_in_other_database in databases {
-                let prefix = format!("{{{tag}}}{}", samples.len());
-                samples.push(Sample {
-                    data,
-                    slots: slots.clone(),
-                    is_in_other_database,
-                    prefix,
-                    copies: copies.clone(),
-                });
+    if !state.is_uncreated() {
+        for slots in slot_classes(state) {
+            let tag = (0_u32..).find(|tag| slots.contains(key_slot(tag.to_string().as_bytes())));
+            let tag = tag.expect("every slot has a key");
+            let strays = state.stray_keys.iter().filter(|stray| stray.keys_in(&slots) > 0);
+            let mut kinds = data_of(state, &slots);
+            kinds.extend(strays.map(|stray| (Data::Stray(stray.node), with_replicas(state, stray.node))));
+            // Only MIGRATE and `--cluster fix` tell the databases apart.
+            let is_moving =
+                kinds.iter().any(|(data, _)| matches!(data, Data::Moved(_) | Data::Stray(_) | Data::Unowned));
+            let databases: &[bool] =
+                if is_moving && state.may_have_databases() { &[false, true] } else { &[false] };
+            for (data, copies) in kinds {
+                for &is_in_other_database in databases {
+                    let prefix = format!("{{{tag}}}{}", samples.len());
+                    samples.push(Sample {
+                        data,
+                        slots: slots.clone(),
+                        is_in_other_database,
+                        prefix,
+                        copies: copies.clone(),
+                    });
+                }
             }
         }
     }

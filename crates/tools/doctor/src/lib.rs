@@ -1,4 +1,5 @@
-//! "What is wrong with my cluster?", answered from the output of its nodes, as it was pasted somewhere.
+//! `rcsim doctor`: finds what is wrong with a real cluster from the pasted output of its nodes, and tries each repair in a
+//! simulation before it advises one.
 //!
 //! | Module | Contents |
 //! |---|---|

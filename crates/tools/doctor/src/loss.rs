@@ -10,7 +10,7 @@ use crate::cluster_state::{ClusterState, Status};
 use crate::end_state::Fate;
 use crate::keys::{Data, Sample};
 use crate::overlap::Overlap;
-use crate::trial::Outcome;
+use crate::trial::RepairOutcome;
 use crate::words::{joined, slots_text};
 
 /// The weight of a loss, the lightest first.
@@ -38,7 +38,7 @@ pub(crate) struct Loss {
 }
 
 /// The losses in any of the trials.
-pub(crate) fn losses(samples: &[Sample], trials: &[(&Case, Outcome)]) -> Vec<Loss> {
+pub(crate) fn losses(samples: &[Sample], trials: &[(&Case, RepairOutcome)]) -> Vec<Loss> {
     let mut losses: Vec<Loss> = Vec::new();
     for (index, sample) in samples.iter().enumerate() {
         let losing = || trials.iter().filter(|(_, outcome)| outcome.fates[index].is_lost);

@@ -118,7 +118,7 @@ impl<'a> Planner<'a> {
             // If the whole shard is down, only a replica may have its data.
             let stopped = state.select(|it| it.master == Some(node.id) && it.status != Status::Replaced);
             let stopped = if strategy == Strategy::Promote { stopped.first().copied() } else { None };
-            let heir = best_replica(state, index).or(stopped).filter(|_| !node.slots.is_empty());
+            let heir = if node.slots.is_empty() { None } else { best_replica(state, index).or(stopped) };
             let is_lost = node.status == Status::Replaced;
             // A node whose place a new node has taken has lost its nodes.conf, and a forgotten one stays outside.
             let can_return = !is_lost
@@ -132,7 +132,9 @@ impl<'a> Planner<'a> {
                 Strategy::Abandon => (true, false),
             };
             let is_forgotten = !node.slots.is_empty() && !state.nodes[index].is_known_to_voters;
-            heirs.extend(heir.filter(|_| promotes || is_forgotten).map(|heir| (index, heir)));
+            if promotes || is_forgotten {
+                heirs.extend(heir.map(|heir| (index, heir)));
+            }
             started.extend((starts && can_return && !(is_forgotten && heir.is_some())).then_some(index));
         }
         let steps = Vec::new();
@@ -234,9 +236,9 @@ impl<'a> Planner<'a> {
         let gaps = state.gaps();
         let holder = |gap: &SlotSet| Some((state.likely_holder(gap)?, gap.clone()));
         let is_by_hand = (state.may_hide_keys() || !state.stray_keys.is_empty()) && gaps.len() <= MOST_RANGES;
-        match gaps.iter().map(holder).collect::<Option<Vec<_>>>().filter(|_| is_by_hand) {
-            Some(shares) => self.push_if_any(shares, Step::AddSlots),
-            None => gaps.iter().for_each(|gap| self.left_slots = self.left_slots.union(gap)),
+        match gaps.iter().map(holder).collect::<Option<Vec<_>>>() {
+            Some(shares) if is_by_hand => self.push_if_any(shares, Step::AddSlots),
+            _ => gaps.iter().for_each(|gap| self.left_slots = self.left_slots.union(gap)),
         }
     }
 
@@ -313,7 +315,10 @@ impl<'a> Planner<'a> {
     fn serving(&self, master: usize) -> Option<usize> {
         let is_there = self.state.nodes[master].runs() || self.started.contains(&master);
         let heir = self.heirs.get(&master).copied();
-        heir.or(is_there.then_some(master)).filter(|_| !self.state.nodes[master].is_replica)
+        if self.state.nodes[master].is_replica {
+            return None;
+        }
+        heir.or(is_there.then_some(master))
     }
 
     /// The node that serves a slot after the steps so far, if it has an owner now.
@@ -374,20 +379,20 @@ impl<'a> Planner<'a> {
 
     fn settle_slots(&mut self, means: Means, undoes: bool) {
         let state = self.state;
-        for disagreement in disagreements(state).into_iter().filter(|_| means.assigns) {
-            let owner = disagreement.likely_owner(state).filter(|owner| state.nodes[*owner].runs());
-            let Some(owner) = owner else { continue };
-            let dissenters = disagreement.dissenters(state.nodes[owner].id);
-            let slots = &disagreement.slots;
-            // An owner that claims its slots corrects the others by gossip, unless they hold a newer claim.
-            if disagreement.opinions.get(&None).is_some_and(|nodes| nodes.contains(&owner)) {
-                self.steps.push(Step::AddSlots(vec![(owner, slots.clone())]));
-                continue;
-            }
-            let masters = dissenters.into_iter().filter(|node| !state.nodes[*node].is_replica);
-            self.steps.extend(masters.map(|told| Step::Assign { told, owner, slots: slots.clone() }));
-        }
         if means.assigns {
+            for disagreement in disagreements(state) {
+                let owner = disagreement.likely_owner(state).filter(|owner| state.nodes[*owner].runs());
+                let Some(owner) = owner else { continue };
+                let dissenters = disagreement.dissenters(state.nodes[owner].id);
+                let slots = &disagreement.slots;
+                // An owner that claims its slots corrects the others by gossip, unless they hold a newer claim.
+                if disagreement.opinions.get(&None).is_some_and(|nodes| nodes.contains(&owner)) {
+                    self.steps.push(Step::AddSlots(vec![(owner, slots.clone())]));
+                    continue;
+                }
+                let masters = dissenters.into_iter().filter(|node| !state.nodes[*node].is_replica);
+                self.steps.extend(masters.map(|told| Step::Assign { told, owner, slots: slots.clone() }));
+            }
             self.push_if_any(dropped_slots(state), Step::AddSlots);
         }
         let mut unclosed: SlotSet = state.open_slots.iter().map(|mark| mark.slot).collect();

@@ -9,11 +9,11 @@ use crate::case::{Case, has_stale_data};
 use crate::cluster_state::{ClusterState, Status};
 use crate::health::{lost_in_one_view, refusals};
 use crate::recorded_scenario::is_only_a_link_in_doubt;
-use crate::trial::Outcome;
+use crate::trial::RepairOutcome;
 use crate::words::{about, joined, slots_text};
 
 /// The sentences.
-pub(crate) fn prognosis(state: &ClusterState, untreated: &[(Case, Outcome)]) -> Vec<String> {
+pub(crate) fn prognosis(state: &ClusterState, untreated: &[(Case, RepairOutcome)]) -> Vec<String> {
     let silent = state.select(|node| node.status == Status::Silent);
     let names = state.names(&silent);
     if state.is_isolated() {
@@ -24,7 +24,7 @@ pub(crate) fn prognosis(state: &ClusterState, untreated: &[(Case, Outcome)]) -> 
     }
     let of = |silent_nodes_run: bool| {
         let fitting = untreated.iter().filter(|(case, _)| case.silent_nodes_run == silent_nodes_run);
-        fitting.map(|(_, outcome)| outcome).collect::<Vec<&Outcome>>()
+        fitting.map(|(_, outcome)| outcome).collect::<Vec<&RepairOutcome>>()
     };
     let if_down = course(state, &of(false));
     if silent.is_empty() {
@@ -51,7 +51,7 @@ pub(crate) fn prognosis(state: &ClusterState, untreated: &[(Case, Outcome)]) -> 
     vec![format!("if {names} {is} down: {}", if_down.join("; ")), if_running]
 }
 
-fn course(state: &ClusterState, outcomes: &[&Outcome]) -> Vec<String> {
+fn course(state: &ClusterState, outcomes: &[&RepairOutcome]) -> Vec<String> {
     let mut sentences: Vec<String> =
         state.masters().into_iter().filter_map(|it| failover(state, it, outcomes)).collect();
     sentences.push(service(state, outcomes));
@@ -90,11 +90,12 @@ fn course(state: &ClusterState, outcomes: &[&Outcome]) -> Vec<String> {
 }
 
 /// Whether a replica replaces this master; `None` if the question does not arise.
-fn failover(state: &ClusterState, master: usize, outcomes: &[&Outcome]) -> Option<String> {
+fn failover(state: &ClusterState, master: usize, outcomes: &[&RepairOutcome]) -> Option<String> {
     let name = state.name(master);
     let replicas = state.running_replicas(master);
-    let winner =
-        |outcome: &&Outcome| outcome.promotions.iter().find(|(node, _)| replicas.contains(node)).copied();
+    let winner = |outcome: &&RepairOutcome| {
+        outcome.promotions.iter().find(|(node, _)| replicas.contains(node)).copied()
+    };
     let winners: Vec<_> = outcomes.iter().filter_map(winner).collect();
     let Some(latest) = winners.iter().map(|(_, after)| *after).max() else {
         let is_open = !state.nodes[master].runs() && !replicas.is_empty();
@@ -138,7 +139,7 @@ fn obstacle(state: &ClusterState, master: usize, replicas: &[usize]) -> String {
     }
 }
 
-fn service(state: &ClusterState, outcomes: &[&Outcome]) -> String {
+fn service(state: &ClusterState, outcomes: &[&RepairOutcome]) -> String {
     let unserved = || outcomes.iter().map(|outcome| outcome.end.unserved);
     let best = unserved().min().unwrap_or(0);
     let worst = unserved().max().unwrap_or(0);

@@ -14,7 +14,7 @@ use crate::keys::Sample;
 use crate::loss::{Loss, Severity, losses};
 use crate::plan::{Means, Strategy, plan};
 use crate::step::Step;
-use crate::trial::{Outcome, Trial};
+use crate::trial::{RepairOutcome, RepairTrial};
 
 /// Added to the time that the simulated cluster needs by itself.
 const WAIT_MARGIN_S: u64 = 5;
@@ -73,9 +73,9 @@ pub(crate) struct Bench<'a> {
     state: &'a ClusterState,
     samples: &'a [Sample],
     /// The moments at which the user may begin: after the cluster has settled, and also at once if it changes by itself.
-    starts: Vec<Trial<'a>>,
+    starts: Vec<RepairTrial<'a>>,
     /// The result of doing nothing, in each case.
-    pub(crate) untreated: Vec<(Case, Outcome)>,
+    pub(crate) untreated: Vec<(Case, RepairOutcome)>,
 }
 
 impl<'a> Bench<'a> {
@@ -84,7 +84,7 @@ impl<'a> Bench<'a> {
         let mut starts = Vec::new();
         let mut untreated = Vec::new();
         for (case, seed) in cases(state).into_iter().zip(1..) {
-            let mut trial = Trial::start(state, samples, case.clone(), seed);
+            let mut trial = RepairTrial::start(state, samples, case.clone(), seed);
             let at_once = trial.clone();
             let outcome = trial.wait();
             starts.extend((!outcome.promotions.is_empty()).then_some(at_once));
@@ -175,7 +175,7 @@ impl<'a> Bench<'a> {
     }
 
     fn try_out(&self, steps: Vec<Step>) -> Repair {
-        let trials: Vec<(&Case, Outcome)> =
+        let trials: Vec<(&Case, RepairOutcome)> =
             self.starts.iter().map(|it| (&it.case, it.clone().repair(&steps))).collect();
         // Whoever forgets a silent node is told to make sure that it is gone. Its keys count in either case.
         let is_silent = |node: &usize| self.state.nodes[*node].status == Status::Silent;

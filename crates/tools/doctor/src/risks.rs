@@ -75,20 +75,22 @@ fn shared_hosts(state: &ClusterState, masters: &[usize]) -> Vec<String> {
     let mut sentences = Vec::new();
     let all = state.masters().len();
     let quorum = state.quorum();
-    for (host, nodes) in hosts.iter().filter(|_| hosts.len() > 1) {
-        let here: Vec<usize> =
-            nodes.iter().copied().filter(|node| masters.binary_search(node).is_ok()).collect();
-        if all >= 3 && all - here.len() < quorum {
-            let count = here.len();
-            sentences.push(format!(
-                "{count} of the {all} masters are on {host}: without that host no replica can be elected"
-            ));
-        }
-        for master in here {
-            let replicas = state.running_replicas(master);
-            if !replicas.is_empty() && replicas.iter().all(|replica| nodes.contains(replica)) {
-                sentences
-                    .push(format!("{} and all its replicas are on one host, {host}", state.name(master)));
+    if hosts.len() > 1 {
+        for (host, nodes) in &hosts {
+            let here: Vec<usize> =
+                nodes.iter().copied().filter(|node| masters.binary_search(node).is_ok()).collect();
+            if all >= 3 && all - here.len() < quorum {
+                let count = here.len();
+                sentences.push(format!(
+                    "{count} of the {all} masters are on {host}: without that host no replica can be elected"
+                ));
+            }
+            for master in here {
+                let replicas = state.running_replicas(master);
+                if !replicas.is_empty() && replicas.iter().all(|replica| nodes.contains(replica)) {
+                    sentences
+                        .push(format!("{} and all its replicas are on one host, {host}", state.name(master)));
+                }
             }
         }
     }

@@ -30,7 +30,7 @@ const WHOLE: [State; 4] = [State::SlotsCovered, State::ClusterOk, State::Replica
 
 /// The result of a trial.
 #[derive(Clone, Debug)]
-pub(crate) struct Outcome {
+pub(crate) struct RepairOutcome {
     pub(crate) end: EndState,
     /// One for each sample.
     pub(crate) fates: Vec<Fate>,
@@ -42,22 +42,27 @@ pub(crate) struct Outcome {
 
 /// A simulated cluster in one case. A clone continues on its own.
 #[derive(Clone)]
-pub(crate) struct Trial<'a> {
+pub(crate) struct RepairTrial<'a> {
     state: &'a ClusterState,
     samples: &'a [Sample],
     pub(crate) case: Case,
     cluster: Simulation,
 }
 
-impl<'a> Trial<'a> {
-    pub(crate) fn start(state: &'a ClusterState, samples: &'a [Sample], case: Case, seed: u64) -> Trial<'a> {
+impl<'a> RepairTrial<'a> {
+    pub(crate) fn start(
+        state: &'a ClusterState,
+        samples: &'a [Sample],
+        case: Case,
+        seed: u64,
+    ) -> RepairTrial<'a> {
         let mut scenario = scenario(state, &case);
         scenario.cluster.settings.push(("enable-debug-command".to_owned(), "yes".to_owned()));
         if case.has_databases(state) {
             scenario.cluster.settings.push(("cluster-databases".to_owned(), "2".to_owned()));
         }
         let cluster = Simulation::from_scenario(&scenario, seed).reporting_panics(false);
-        let mut trial = Trial { state, samples, case, cluster };
+        let mut trial = RepairTrial { state, samples, case, cluster };
         trial.cluster.run_for(START);
         for node in 0..state.nodes.len() {
             if trial.case.runs(state, node) {
@@ -68,13 +73,13 @@ impl<'a> Trial<'a> {
     }
 
     /// Does nothing to the cluster, and watches it.
-    pub(crate) fn wait(&mut self) -> Outcome {
+    pub(crate) fn wait(&mut self) -> RepairOutcome {
         let settled_after = self.settle();
         self.outcome(settled_after)
     }
 
     /// Carries out the steps. A master that they leave out may still return later, and the keys must survive that too.
-    pub(crate) fn repair(mut self, steps: &[Step]) -> Outcome {
+    pub(crate) fn repair(mut self, steps: &[Step]) -> RepairOutcome {
         for (index, step) in steps.iter().enumerate() {
             self.perform(step);
             if index + 1 < steps.len() || matches!(step, Step::Wait(_)) {
@@ -256,17 +261,17 @@ impl<'a> Trial<'a> {
             let is_whole = WHOLE.iter().all(|state| self.cluster.holds(*state).is_ok())
                 && EndState::of(self.state, &self.cluster.look()).is_repaired();
             calm_looks = if is_whole { calm_looks + 1 } else { 0 };
-            whole_after = whole_after.or(Some(self.cluster.now() - start)).filter(|_| is_whole);
+            whole_after = if is_whole { whole_after.or(Some(self.cluster.now() - start)) } else { None };
         }
         whole_after
     }
 
-    fn outcome(&mut self, settled_after: Option<Span>) -> Outcome {
+    fn outcome(&mut self, settled_after: Option<Span>) -> RepairOutcome {
         let other_keys = self.other_keys();
         let world = self.cluster.look();
         let promoted =
             self.cluster.records().iter().filter(|record| matches!(record.event, Event::Promoted { .. }));
-        Outcome {
+        RepairOutcome {
             end: EndState::of(self.state, &world),
             fates: fates(self.state, &self.case, self.samples, &world, &other_keys),
             promotions: promoted

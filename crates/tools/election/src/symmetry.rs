@@ -40,12 +40,14 @@ impl Symmetry {
     ) -> Symmetry {
         let voters = 1..=usize::from(setup.voters);
         let mut renamings = vec![members.iter().map(|member| member.id).collect::<Vec<_>>()];
-        for last in voters.clone().filter(|_| is_used) {
-            for known in 0..renamings.len() {
-                for other in 1..last {
-                    let mut renaming = renamings[known].clone();
-                    renaming.swap(other, last);
-                    renamings.push(renaming);
+        if is_used {
+            for last in voters.clone() {
+                for known in 0..renamings.len() {
+                    for other in 1..last {
+                        let mut renaming = renamings[known].clone();
+                        renaming.swap(other, last);
+                        renamings.push(renaming);
+                    }
                 }
             }
         }

@@ -369,7 +369,8 @@ impl<'a> Explanation<'a> {
             }
             None => "the steps below led to that".to_owned(),
         };
-        let caveat = missing_steps(run).filter(|_| refusal::is_candidacy(name)).into_iter().collect();
+        let caveat =
+            if refusal::is_candidacy(name) { missing_steps(run).into_iter().collect() } else { Vec::new() };
         let remarks = [caveat, obstacles.reasons(), vec![how_far]].concat();
         let title = match (name, place.map(|place| run.names.place(place))) {
             ("promoted", Some(node)) => format!("why {node} was not promoted"),

@@ -31,22 +31,22 @@ use crate::threads;
 
 /// A scenario for testing rules.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Trial {
+pub struct RuleTrial {
     /// Its name.
     pub name: String,
     /// The scenario, with unmodified nodes.
     pub scenario: Scenario,
 }
 
-impl Trial {
+impl RuleTrial {
     /// Uses any scenario. Rules that it switches off are switched on again, and expectations about them are removed.
-    pub fn new(name: &str, mut scenario: Scenario) -> Trial {
+    pub fn new(name: &str, mut scenario: Scenario) -> RuleTrial {
         if !scenario.cluster.is_faithful() {
             scenario.cluster.without = RuleSet::NONE;
             scenario.cluster.nodes.iter_mut().for_each(|node| node.without = RuleSet::NONE);
             scenario.expect.clear();
         }
-        Trial { name: name.to_owned(), scenario }
+        RuleTrial { name: name.to_owned(), scenario }
     }
 }
 
@@ -103,7 +103,7 @@ pub fn with(scenario: &Scenario, rules: RuleSet) -> Scenario {
 }
 
 /// Scenarios with many faults, for rules without a known proof.
-pub fn trials() -> Vec<Trial> {
+pub fn trials() -> Vec<RuleTrial> {
     const TEXTS: [(&str, &str); 9] = [
         ("created", include_str!("../trials/created.json")),
         ("collision", include_str!("../trials/collision.json")),
@@ -118,13 +118,13 @@ pub fn trials() -> Vec<Trial> {
     let trial = |(name, text): (&str, &str)| {
         let parsed = rcsim_scenario::parse(text, name, &rcsim_runner::vocabulary());
         let scenario = parsed.unwrap_or_else(|_| panic!("the trial {name} is not well formed"));
-        Trial::new(name, scenario)
+        RuleTrial::new(name, scenario)
     };
     TEXTS.into_iter().map(trial).collect()
 }
 
 /// Tries one seed after the other until something breaks, each with all trials.
-pub fn search(rules: RuleSet, trials: &[Trial], seeds: Seeds, control: &Control<'_>) -> Ablated {
+pub fn search(rules: RuleSet, trials: &[RuleTrial], seeds: Seeds, control: &Control<'_>) -> Ablated {
     let mut ablated = Ablated::default();
     for seed in seeds.iter() {
         let one = Seeds::new(seed, 1).expect("one seed is some");
@@ -139,7 +139,7 @@ pub fn search(rules: RuleSet, trials: &[Trial], seeds: Seeds, control: &Control<
 }
 
 /// Runs every trial with every seed without the rules, ordered by seed.
-pub fn ablate(rules: RuleSet, trials: &[Trial], seeds: Seeds, control: &Control<'_>) -> Ablated {
+pub fn ablate(rules: RuleSet, trials: &[RuleTrial], seeds: Seeds, control: &Control<'_>) -> Ablated {
     let go_on = || !control.interrupted.load(std::sync::atomic::Ordering::Relaxed);
     let items: Vec<(u64, usize)> =
         seeds.iter().flat_map(|seed| (0..trials.len()).map(move |trial| (seed, trial))).collect();

@@ -130,7 +130,7 @@ fn lost(tally: &Tally) -> AnswerRow {
         writes.lines[0].insert_str(0, "writes were ");
     }
     let line = format!("{} of the data set, {}", keys_in_words(tally.damage.lost_data()), in_runs(spread));
-    let writes = writes.lines.into_iter().filter(|_| writes.style != Style::Good);
+    let writes = if writes.style == Style::Good { Vec::new() } else { writes.lines };
     AnswerRow::new("lost", Style::Down, line).with(spread.in_words(&with_commas)).with(writes)
 }
 

@@ -38,9 +38,11 @@ pub fn merge(parts: &[PathBuf], out: &Path) -> Result<(Folder, SweepDefinition, 
         opened.push(folder);
     }
     let mut program = ProgramRecord::default();
-    for part in opened.iter().filter(|_| whole.scenario.runs_programs()) {
-        let path = part.path().to_owned();
-        program.join(part.program()?).map_err(|change| FolderError::OtherProgram { path, change })?;
+    if whole.scenario.runs_programs() {
+        for part in &opened {
+            let path = part.path().to_owned();
+            program.join(part.program()?).map_err(|change| FolderError::OtherProgram { path, change })?;
+        }
     }
     let mut joined = Folder::create(out, &whole)?;
     if !program.is_empty() {

@@ -16,7 +16,7 @@ pub mod fuzzer;
 mod passwords;
 mod yaml;
 
-// One test binary with the unit tests. These tests read files, which nothing under src/ may.
+// These tests share the binary of the unit tests. They are in `tests/` because they read files, which no code in `src/` may.
 #[cfg(test)]
 #[path = "../tests/suite/mod.rs"]
 mod suite;

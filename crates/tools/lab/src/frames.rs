@@ -310,7 +310,10 @@ fn waits(place: Place, world: &dyn WorldView) -> Option<Vec<(Place, i64)>> {
     let waits = node.table().into_iter().filter_map(|peer| {
         let sent_ns = world.virtual_ns(place, node.ping_sent_ms(peer)?);
         let is_long = world.now_ns() as i64 - sent_ns >= SHORTEST_WAIT_NS;
-        Some((world.place_of(peer).filter(|_| is_long)?, sent_ns))
+        if !is_long {
+            return None;
+        }
+        Some((world.place_of(peer)?, sent_ns))
     });
     Some(waits.collect())
 }

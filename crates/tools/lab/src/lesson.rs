@@ -121,8 +121,10 @@ pub(crate) fn steps(scenario: &Scenario, seed: u64) -> Value {
 /// The node and the words of the event at which a step stops; null if it stops at another moment.
 fn event(moment: &Moment, records: &[Record], run: &Summary) -> Value {
     let is_at_event = matches!(moment, Moment::Event { after: Span::ZERO, .. });
-    let Some((record, place)) = records.last().filter(|_| is_at_event).and_then(|it| Some((it, it.place?)))
-    else {
+    if !is_at_event {
+        return Value::Null;
+    }
+    let Some((record, place)) = records.last().and_then(|it| Some((it, it.place?))) else {
         return Value::Null;
     };
     let names = Names { now_ns: Some(record.at_ns), ..run.names.clone() };

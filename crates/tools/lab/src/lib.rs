@@ -1,6 +1,7 @@
-//! The lab: a run that a reader looks at, breaks, and takes back. JSON in, JSON out, no I/O.
+//! The lab is a browser page on which a user inspects a run, adds faults and undoes them. This crate takes the JSON requests
+//! of that page and returns JSON answers; it does no I/O.
 //!
-//! | module | what is in it |
+//! | Module | Contents |
 //! |---|---|
 //! | [`lab`] | [`Lab`], which answers the requests of the page |
 //! | `request` | what the page may ask |
@@ -12,18 +13,18 @@
 //! | `traffic` | the period that the page shows: `client_requests` and `slot_keys` |
 //! | `message_log` | the bus messages, with their contents and their fate |
 //! | `message_hits` | the single messages that are dropped or delayed |
-//! | `news` | who told whom |
+//! | `news` | which node passed a suspicion or a change on to which other |
 //! | `goals`, [`exercise`] | the goals of a run, and the grade of an answer |
 //! | `diagnosis` | a pasted `CLUSTER NODES`, with doctor's answer |
 //! | `elections` | the candidates that wanted to replace a master, their votes, and why the winner won |
-//! | `questions` | why, and why not |
+//! | `questions` | why an event happened, or why it did not |
 //! | [`library`] | the embedded scenarios |
 //! | [`lesson`] | the lessons of the course, for the page and for a terminal |
 //! | [`page`] | the files of the page, as text; and the page as one file |
 //! | [`Recording`] | one run as a page of its own, without an engine |
-//! | `applications` | the requests and the output of the user's programs in it |
-//! | `packet_log` | the bus messages in it |
-//! | `answers` | why things happened in it, and why not |
+//! | `applications` | the requests and the output of the user's programs in a recording |
+//! | `packet_log` | the bus messages in a recording |
+//! | `answers` | the answers to `questions`, prepared for a recording |
 //!
 //! Every change that a reader makes is an entry of the timeline, and the run is made anew. So each state that the page can
 //! show is that of a scenario and a seed, and `rcsim run` repeats it.

@@ -86,9 +86,9 @@ impl RunSoFar<'_> {
         let question = ExplanationRequest::Event { name, place, until_ns: self.until_ns };
         let answer = to_json(&Explanation::of(self.finished.recorded(), question));
         let decides = ["promoted", "election-won"].contains(&name);
-        match place.filter(|_| decides) {
-            Some(place) => self.with_election(answer, place),
-            None => answer,
+        match place {
+            Some(place) if decides => self.with_election(answer, place),
+            _ => answer,
         }
     }
 
@@ -317,7 +317,10 @@ impl RunSoFar<'_> {
     fn master_of(&self, place: Place) -> Option<Place> {
         let noted = |key: &str| self.finished.frames.last(place, key, self.until_ns);
         let is_replica = noted("master").is_some_and(|it| it == false);
-        noted("of").and_then(Value::as_u64).filter(|_| is_replica).map(|of| Place(of as u32))
+        if !is_replica {
+            return None;
+        }
+        noted("of").and_then(Value::as_u64).map(|of| Place(of as u32))
     }
 
     fn service(&self, place: Place) -> Value {

@@ -102,9 +102,9 @@ fn link(shared: &[SharedMoments], spans: &[(i64, i64)]) -> (Vec<LogClock>, Vec<V
         (0..shared.len()).map(|index| (Reverse(0), index)).gather();
     let mut next = open.take(&(Reverse(0), most_talkative(shared)));
     while let Some((_, known)) = next {
-        match groups.last_mut().filter(|_| best[known].is_some()) {
-            Some(group) => group.push(known),
-            None => groups.push(vec![known]),
+        match groups.last_mut() {
+            Some(group) if best[known].is_some() => group.push(known),
+            _ => groups.push(vec![known]),
         }
         let clock = *clocks[known].insert(best[known].map(|(_, clock)| clock).unwrap_or_default());
         let mut related = BTreeSet::new();

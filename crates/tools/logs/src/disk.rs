@@ -3,7 +3,7 @@
 use litemap::LiteMap;
 
 use crate::fault::{Fault, FaultKind};
-use crate::night::Night;
+use crate::incident::LoggedIncident;
 use crate::reading::log::{Log, TimedStatement};
 use crate::reading::said::{LogStatement, Trouble};
 use crate::reading::time::clock;
@@ -25,9 +25,9 @@ struct Errors<'a> {
 }
 
 /// The faults of all disks.
-pub(crate) fn faults(night: &Night) -> Vec<Fault> {
+pub(crate) fn faults(incident: &LoggedIncident) -> Vec<Fault> {
     let logs =
-        night.members.iter().enumerate().filter_map(|(node, member)| Some((node, member.log.as_ref()?)));
+        incident.members.iter().enumerate().filter_map(|(node, member)| Some((node, member.log.as_ref()?)));
     logs.flat_map(|(node, log)| errors(log).into_iter().map(move |errors| errors.fault(node, log))).collect()
 }
 

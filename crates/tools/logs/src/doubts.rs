@@ -6,7 +6,7 @@ use rcsim_protocol::Gather;
 
 use crate::fault::{Fault, FaultKind, list};
 use crate::forks::CATCHING_UP_MS;
-use crate::night::Night;
+use crate::incident::LoggedIncident;
 use crate::reading::log::{Log, Unused};
 use crate::reading::said::LogStatement;
 use crate::stated::StatedEvent;
@@ -21,7 +21,7 @@ const LINK_EVENTS: [&str; 4] = ["master-lost", "master-silent", "replica-lost", 
 
 /// All open questions: those about the incident first, then those about the logs.
 pub(crate) fn open_questions(
-    night: &Night,
+    incident: &LoggedIncident,
     events: &[StatedEvent],
     faults: &[Fault],
     loops: &[FoundLoop],
@@ -33,48 +33,50 @@ pub(crate) fn open_questions(
                     && event.nodes.iter().any(|node| found.ends.contains(node))
             })
     };
-    let mut questions = causes(night, events, faults, is_round);
+    let mut questions = causes(incident, events, faults, is_round);
     let without_cause =
         faults.iter().filter(|fault| matches!(fault.kind, FaultKind::SyncLoop(SyncLoop { cause: None, .. })));
-    questions.extend(names(night, without_cause.flat_map(|fault| fault.nodes.clone())).map(|nodes| {
+    questions.extend(names(incident, without_cause.flat_map(|fault| fault.nodes.clone())).map(|nodes| {
         format!("the cause of the loop of syncs at {nodes}: often only one end logs it, so give the logs of both master and replica")
     }));
     questions.extend(
-        names(night, (0..night.members.len()).filter(|node| ends_without_link(night, *node))).map(|nodes| {
-            format!("whether {nodes} synced again: no sync follows the last loss of the replication link")
-        }),
+        names(incident, (0..incident.members.len()).filter(|node| ends_without_link(incident, *node))).map(
+            |nodes| {
+                format!("whether {nodes} synced again: no sync follows the last loss of the replication link")
+            },
+        ),
     );
-    questions.extend(identities(night));
-    let unlinked = (0..night.members.len()).filter(|node| night.members[*node].clock.is_guessed);
-    questions.extend(names(night, unlinked).map(|nodes| {
+    questions.extend(identities(incident));
+    let unlinked = (0..incident.members.len()).filter(|node| incident.members[*node].clock.is_guessed);
+    questions.extend(names(incident, unlinked).map(|nodes| {
         format!("the clock offset of {nodes}: the clocks in this cluster differ, and no shared event shows this offset")
     }));
-    for log in night.members.iter().filter_map(|member| member.log.as_ref()) {
+    for log in incident.members.iter().filter_map(|member| member.log.as_ref()) {
         questions.extend(unused_lines(log));
     }
     questions
 }
 
-fn names(night: &Night, nodes: impl Iterator<Item = usize>) -> Option<String> {
+fn names(incident: &LoggedIncident, nodes: impl Iterator<Item = usize>) -> Option<String> {
     let nodes: Vec<usize> = nodes.gather::<BTreeSet<usize>>().into_iter().collect();
     match nodes.len() {
         0 => None,
-        1..=MOST_NAMES => Some(list(night, &nodes)),
-        count => Some(format!("{} and {} other nodes", list(night, &nodes[..1]), count - 1)),
+        1..=MOST_NAMES => Some(list(incident, &nodes)),
+        count => Some(format!("{} and {} other nodes", list(incident, &nodes[..1]), count - 1)),
     }
 }
 
 /// Whether a replica's last word about its link is a loss. Equal events are joined in the answer, which hides their order.
-fn ends_without_link(night: &Night, node: usize) -> bool {
-    let newest_first = night.members[node].moments().iter().rev().map(|moment| &moment.said);
+fn ends_without_link(incident: &LoggedIncident, node: usize) -> bool {
+    let newest_first = incident.members[node].moments().iter().rev().map(|moment| &moment.said);
     let mut of_role = newest_first.take_while(|said| !said.changes_role());
-    night.is_master(node, i64::MAX) == Some(false)
+    incident.is_master(node, i64::MAX) == Some(false)
         && of_role.find(|said| matches!(said, LogStatement::Synced(_) | LogStatement::MasterLost))
             == Some(&LogStatement::MasterLost)
 }
 
 fn causes(
-    night: &Night,
+    incident: &LoggedIncident,
     events: &[StatedEvent],
     faults: &[Fault],
     is_round: impl Fn(&StatedEvent) -> bool,
@@ -84,11 +86,11 @@ fn causes(
         let open = events.iter().filter(|event| {
             words.contains(&event.word) && !is_round(event) && !is_explained(event, faults, &causes)
         });
-        names(night, open.flat_map(|event| event.nodes.clone()))
+        names(incident, open.flat_map(|event| event.nodes.clone()))
     };
     let without_log = |kind: FaultKind| {
         let nodes = faults.iter().filter(|fault| fault.kind == kind).flat_map(|fault| fault.nodes.clone());
-        names(night, nodes.filter(|node| night.members[*node].log.is_none()))
+        names(incident, nodes.filter(|node| incident.members[*node].log.is_none()))
     };
     let is_created = events.iter().any(|event| event.word == "cluster-created");
     let new = events.iter().filter(|event| event.word == "new-node" && event.nodes.len() < 3 && !is_created);
@@ -125,7 +127,7 @@ fn causes(
         .map(|nodes| format!("what led to the election or the change of master that {nodes} logged")),
         unexplained(&["pfail"], &[])
             .map(|nodes| format!("why the nodes that {nodes} reported as unreachable did not answer")),
-        names(night, new.flat_map(|event| event.nodes.clone()))
+        names(incident, new.flat_map(|event| event.nodes.clone()))
             .map(|nodes| format!("whether {nodes} started for the first time, or had lost nodes.conf")),
     ];
     let mut questions: Vec<String> = questions.into_iter().flatten().collect();
@@ -152,18 +154,18 @@ fn is_explained(event: &StatedEvent, faults: &[Fault], causes: &[&StatedEvent]) 
             .any(|cause| is_near(cause.at_ms) || (cause.at_ms..cause.last_ms).contains(&event.at_ms))
 }
 
-fn identities(night: &Night) -> Vec<String> {
-    let all = || 0..night.members.len();
+fn identities(incident: &LoggedIncident) -> Vec<String> {
+    let all = || 0..incident.members.len();
     let with = |is_meant: &dyn Fn(&Log) -> bool| {
-        names(night, all().filter(|node| night.members[*node].log.as_ref().is_some_and(is_meant)))
+        names(incident, all().filter(|node| incident.members[*node].log.as_ref().is_some_and(is_meant)))
     };
-    let has_strangers = night.members.iter().any(|member| member.log.is_none());
-    let logs = night.members.iter().filter(|member| member.log.is_some()).count();
+    let has_strangers = incident.members.iter().any(|member| member.log.is_none());
+    let logs = incident.members.iter().filter(|member| member.log.is_some()).count();
     let nameless = all().filter(|node| {
-        let member = &night.members[*node];
+        let member = &incident.members[*node];
         member.log.is_some() && member.ids.all.is_empty() && has_strangers && logs > 1
     });
-    let guessed = all().filter(|node| night.members[*node].ids.is_guessed);
+    let guessed = all().filter(|node| incident.members[*node].ids.is_guessed);
     let questions = [
         with(&|log| !log.may_be.is_empty()).map(|nodes| {
             format!("whether {nodes} are different nodes, or one node at different times: give one file per node \
@@ -172,8 +174,8 @@ fn identities(night: &Night) -> Vec<String> {
         with(&|log| log.is_mixed).map(|nodes| {
             format!("whether the lines of {nodes} are all from one node: they contradict each other, as those of several nodes with the same pid do")
         }),
-        names(night, nameless).map(|nodes| format!("the node ID of {nodes}: it may be one of those that other logs name")),
-        names(night, guessed).map(|nodes| format!("the node ID of {nodes} with certainty: it is guessed from the other logs")),
+        names(incident, nameless).map(|nodes| format!("the node ID of {nodes}: it may be one of those that other logs name")),
+        names(incident, guessed).map(|nodes| format!("the node ID of {nodes} with certainty: it is guessed from the other logs")),
     ];
     questions.into_iter().flatten().collect()
 }

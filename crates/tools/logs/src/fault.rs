@@ -1,6 +1,6 @@
 //! A fault that explains what the logs say, with its reasons and with the other explanations that fit.
 
-use crate::night::Night;
+use crate::incident::LoggedIncident;
 use crate::reading::said::{Takeover, Trouble};
 use crate::sync_loop::SyncLoop;
 
@@ -28,7 +28,7 @@ pub enum FaultKind {
     /// A replica lost the connection to its master, and nothing else happened.
     ReplicationCut,
     /// An operator asked a replica to take over.
-    Failover(Takeover, Outcome),
+    Failover(Takeover, FailoverOutcome),
     /// The disk failed or was slow.
     Disk(Trouble),
     /// A replica synced again and again, or tried to.
@@ -37,7 +37,7 @@ pub enum FaultKind {
 
 /// The result of a manual failover.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Outcome {
+pub enum FailoverOutcome {
     /// The replica became the master.
     Promoted,
     /// It was given up.
@@ -119,7 +119,7 @@ pub struct Fault {
     pub assumed_until_ms: Option<i64>,
     /// What it was.
     pub kind: FaultKind,
-    /// Its nodes, as indexes of [`Night::members`].
+    /// Its nodes, as indexes of [`LoggedIncident::members`].
     pub nodes: Vec<usize>,
     /// The nodes on each side of a partition, the main side last; empty for any other fault.
     pub sides: Vec<Vec<usize>>,
@@ -162,12 +162,12 @@ impl Fault {
     }
 
     /// What happened, as a sentence without its time.
-    pub fn text(&self, night: &Night) -> String {
-        let nodes = list(night, &self.nodes);
+    pub fn text(&self, incident: &LoggedIncident) -> String {
+        let nodes = list(incident, &self.nodes);
         let is = if self.nodes.len() > 1 { "were" } else { "was" };
         match self.kind {
             FaultKind::Crash if self.certainty == Certainty::Said => format!("{nodes} crashed"),
-            FaultKind::Crash if self.nodes.iter().any(|node| night.members[*node].is_poorly_known()) => {
+            FaultKind::Crash if self.nodes.iter().any(|node| incident.members[*node].is_poorly_known()) => {
                 format!("{nodes} {is} down")
             }
             FaultKind::Crash => format!("{nodes} crashed or {is} killed"),
@@ -178,7 +178,7 @@ impl Fault {
             FaultKind::Restart => format!("{nodes} restarted"),
             FaultKind::Pause => format!("{nodes} froze"),
             FaultKind::Partition if self.sides.len() > 2 => {
-                let sides: Vec<String> = self.sides.iter().map(|side| list(night, side)).collect();
+                let sides: Vec<String> = self.sides.iter().map(|side| list(incident, side)).collect();
                 format!("the network split into {} parts: {}", sides.len(), sides.join(" | "))
             }
             FaultKind::Partition => format!("{nodes} {is} cut off from the other nodes"),
@@ -189,9 +189,11 @@ impl Fault {
             FaultKind::Failover(how, outcome) => {
                 let command = how.command().join(" ");
                 match outcome {
-                    Outcome::Promoted => format!("an operator made {nodes} the master: {command}"),
-                    Outcome::TimedOut => format!("the manual failover to {nodes} timed out: {command}"),
-                    Outcome::Unknown => format!("{nodes} received {command}; rcsim found no result"),
+                    FailoverOutcome::Promoted => format!("an operator made {nodes} the master: {command}"),
+                    FailoverOutcome::TimedOut => {
+                        format!("the manual failover to {nodes} timed out: {command}")
+                    }
+                    FailoverOutcome::Unknown => format!("{nodes} received {command}; rcsim found no result"),
                 }
             }
             FaultKind::Disk(Trouble::SaveFailed) => format!("{nodes} could not save its data"),
@@ -206,7 +208,7 @@ impl Fault {
 }
 
 /// Names of nodes as they stand in a sentence: `n1, n2 and n3`.
-pub(crate) fn list(night: &Night, nodes: &[usize]) -> String {
-    let names: Vec<String> = nodes.iter().map(|node| night.members[*node].name.clone()).collect();
+pub(crate) fn list(incident: &LoggedIncident, nodes: &[usize]) -> String {
+    let names: Vec<String> = nodes.iter().map(|node| incident.members[*node].name.clone()).collect();
     rcsim_protocol::phrases::enumerated(&names, "and")
 }

@@ -1,7 +1,7 @@
 //! Forks that blocked a node for long enough to be a fault.
 
 use crate::fault::{Fault, FaultKind};
-use crate::night::Night;
+use crate::incident::LoggedIncident;
 use crate::outage::NodeOutage;
 use crate::reading::said::LogStatement;
 use crate::reading::time::clock;
@@ -10,9 +10,9 @@ use crate::reading::time::clock;
 pub(crate) const CATCHING_UP_MS: i64 = 1_000;
 
 /// The forks that outlasted the node timeout, or during which their node was marked FAIL or replaced.
-pub(crate) fn faults(night: &Night, outages: &[NodeOutage], timeout_ms: i64) -> Vec<Fault> {
+pub(crate) fn faults(incident: &LoggedIncident, outages: &[NodeOutage], timeout_ms: i64) -> Vec<Fault> {
     let mut faults = Vec::new();
-    for (node, member) in night.members.iter().enumerate() {
+    for (node, member) in incident.members.iter().enumerate() {
         for moment in member.moments() {
             let LogStatement::SlowFork(for_ms) = moment.said else { continue };
             let began_ms = moment.at_ms - for_ms;
@@ -20,7 +20,7 @@ pub(crate) fn faults(night: &Night, outages: &[NodeOutage], timeout_ms: i64) -> 
             let is_missed =
                 outages.iter().any(|it| it.subject == node && (began_ms..ended_ms).contains(&it.failed_ms));
             let mut after = member.between(ended_ms, ended_ms + CATCHING_UP_MS).iter();
-            let is_replaced = night.is_master(node, began_ms) == Some(true)
+            let is_replaced = incident.is_master(node, began_ms) == Some(true)
                 && after.any(|it| matches!(it.said, LogStatement::Reconfigured(_)));
             if for_ms >= timeout_ms || is_missed || is_replaced {
                 let because = format!(

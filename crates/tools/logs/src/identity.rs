@@ -130,7 +130,10 @@ fn eliminated(
 ) -> Option<(usize, LoggedId)> {
     let of_id = strangers.iter().find_map(|id| {
         let mut logs = possible.iter().filter(|(_, ids)| ids.contains(id));
-        logs.next().filter(|_| logs.next().is_none()).map(|(index, _)| (*index, *id))
+        match (logs.next(), logs.next()) {
+            (Some((index, _)), None) => Some((*index, *id)),
+            _ => None,
+        }
     });
     let of_log = || {
         let only = possible.iter().find(|(_, ids)| ids.len() == 1);

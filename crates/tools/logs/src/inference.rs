@@ -1,11 +1,11 @@
-//! All faults that the logs of a night tell of, in order.
+//! All faults that the logs of an incident tell of, in order.
 
 use rcsim_protocol::SharedSort;
 
 use crate::fault::{Certainty, Fault, FaultKind};
+use crate::incident::LoggedIncident;
 use crate::isolation::{isolations, rejoin_delay_ms};
 use crate::losses::{self, LoggedLoss};
-use crate::night::Night;
 use crate::outage::outages;
 use crate::stated::{self, StatedEvent};
 use crate::{
@@ -14,7 +14,7 @@ use crate::{
 
 /// What explains the logs.
 #[derive(Clone, Debug, Default)]
-pub struct NightExplanation {
+pub struct IncidentExplanation {
     /// The events that the logs state, in order, beside the faults that they state.
     pub events: Vec<StatedEvent>,
     /// The questions that the logs leave open, each a sentence after "cannot tell".
@@ -31,29 +31,32 @@ pub struct NightExplanation {
     pub is_timeout_given: bool,
 }
 
-impl NightExplanation {
+impl IncidentExplanation {
     /// Finds the faults. Without a node timeout, it is inferred too.
-    pub fn of(night: &Night, timeout_ms: Option<i64>) -> NightExplanation {
+    pub fn of(incident: &LoggedIncident, timeout_ms: Option<i64>) -> IncidentExplanation {
         let is_timeout_given = timeout_ms.is_some();
-        let outages = outages(night);
-        let isolations = isolations(night);
-        let is_complete = night.members.iter().all(|member| !member.is_poorly_known());
-        let allowed = timeout::assumed(night, &outages, &isolations);
+        let outages = outages(incident);
+        let isolations = isolations(incident);
+        let is_complete = incident.members.iter().all(|member| !member.is_poorly_known());
+        let allowed = timeout::assumed(incident, &outages, &isolations);
         let assumed_ms = allowed.unwrap_or(timeout::DEFAULT_MS);
-        let deaths = process::faults(night, &outages, assumed_ms);
+        let deaths = process::faults(incident, &outages, assumed_ms);
         let inferred =
             timeout_ms.or_else(|| timeout::inferred(&deaths, &outages, &isolations)).or_else(|| {
-                Some(timeout::usual(rejoin_delay_ms(night, &isolations).filter(|_| is_complete)?, i64::MAX))
+                if !is_complete {
+                    return None;
+                }
+                Some(timeout::usual(rejoin_delay_ms(incident, &isolations)?, i64::MAX))
             });
         let timeout_ms = inferred.unwrap_or(assumed_ms);
-        let mut faults = process::faults(night, &outages, timeout_ms);
-        faults.extend(requests::faults(night));
-        faults.extend(forks::faults(night, &outages, timeout_ms));
-        faults.extend(partition::faults(night, &outages, &faults, timeout_ms));
-        faults.extend(standstill::faults(night, &outages, &faults, timeout_ms));
-        faults.extend(disk::faults(night));
-        let loops = sync_loop::loops(night, &faults);
-        let mut cuts = replication::faults(night, &faults);
+        let mut faults = process::faults(incident, &outages, timeout_ms);
+        faults.extend(requests::faults(incident));
+        faults.extend(forks::faults(incident, &outages, timeout_ms));
+        faults.extend(partition::faults(incident, &outages, &faults, timeout_ms));
+        faults.extend(standstill::faults(incident, &outages, &faults, timeout_ms));
+        faults.extend(disk::faults(incident));
+        let loops = sync_loop::loops(incident, &faults);
+        let mut cuts = replication::faults(incident, &faults);
         cuts.retain(|cut| !loops.iter().any(|found| found.includes(cut)));
         // A master that was gone was missed for that reason.
         let is_gone = |fault: &Fault| {
@@ -67,21 +70,21 @@ impl NightExplanation {
             !matches!(fault.kind, FaultKind::Pause | FaultKind::Unreachable) || !is_gone(fault)
         });
         faults.extend(cuts);
-        faults.extend(links::faults(night, &outages, &faults, timeout_ms));
+        faults.extend(links::faults(incident, &outages, &faults, timeout_ms));
         faults.extend(loops.iter().map(|found| found.fault.clone()));
         match (inferred, allowed) {
             (Some(_), _) => {}
             (None, Some(_)) => widen_beginnings(&mut faults, timeout_ms),
             (None, None) => doubt_beginnings(&mut faults, timeout_ms),
         }
-        doubt_excerpts(night, &mut faults);
-        doubt_clocks(night, &mut faults);
+        doubt_excerpts(incident, &mut faults);
+        doubt_clocks(incident, &mut faults);
         faults.shared_sort_by_key(|fault| (fault.at_ms, fault.kind, fault.nodes.clone()));
-        let events = stated::events(night, &faults);
-        let open_questions = doubts::open_questions(night, &events, &faults, &loops);
+        let events = stated::events(incident, &faults);
+        let open_questions = doubts::open_questions(incident, &events, &faults, &loops);
         let is_timeout_known = inferred.is_some();
-        let losses = losses::all(night);
-        NightExplanation {
+        let losses = losses::all(incident);
+        IncidentExplanation {
             events,
             open_questions,
             faults,
@@ -100,10 +103,10 @@ impl NightExplanation {
 }
 
 /// Most inferences rest on a log's silence, which proves nothing if the log is incomplete or another node's.
-fn doubt_excerpts(night: &Night, faults: &mut [Fault]) {
+fn doubt_excerpts(incident: &LoggedIncident, faults: &mut [Fault]) {
     for fault in faults.iter_mut().filter(|fault| fault.certainty == Certainty::Likely) {
         let mut logged =
-            fault.nodes.iter().map(|node| &night.members[*node]).filter(|member| member.log.is_some());
+            fault.nodes.iter().map(|node| &incident.members[*node]).filter(|member| member.log.is_some());
         if let Some(member) = logged.find(|member| member.is_poorly_known()) {
             fault.doubt(match member.ids.is_guessed {
                 true => format!("the node ID of {} is a guess", member.name),
@@ -114,9 +117,9 @@ fn doubt_excerpts(night: &Night, faults: &mut [Fault]) {
 }
 
 /// Inferences compare the times in a node's log with those in other logs, so they depend on that node's clock.
-fn doubt_clocks(night: &Night, faults: &mut [Fault]) {
+fn doubt_clocks(incident: &LoggedIncident, faults: &mut [Fault]) {
     for fault in faults.iter_mut().filter(|fault| fault.certainty == Certainty::Likely) {
-        let mut members = fault.nodes.iter().map(|node| &night.members[*node]);
+        let mut members = fault.nodes.iter().map(|node| &incident.members[*node]);
         if let Some(member) = members.find(|member| member.clock.is_guessed) {
             fault.doubt(format!("the clock of {} may be off: no shared event shows its offset", member.name));
         }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use rcsim_protocol::SharedSort;
 
-use crate::night::{Night, NightMember};
+use crate::incident::{IncidentMember, LoggedIncident};
 use crate::reading::id::LoggedId;
 use crate::reading::said::LogStatement;
 
@@ -29,14 +29,14 @@ pub(crate) struct Isolation {
 }
 
 /// All of them, in order.
-pub(crate) fn isolations(night: &Night) -> Vec<Isolation> {
-    let members = night.members.iter().enumerate();
+pub(crate) fn isolations(incident: &LoggedIncident) -> Vec<Isolation> {
+    let members = incident.members.iter().enumerate();
     let mut isolations: Vec<Isolation> = members.flat_map(|(node, member)| of_member(node, member)).collect();
     isolations.shared_sort();
     isolations
 }
 
-fn of_member(node: usize, member: &NightMember) -> Vec<Isolation> {
+fn of_member(node: usize, member: &IncidentMember) -> Vec<Isolation> {
     // A process that has not yet seen the cluster work has not lost anything: Valkey logs "minority" while a new node is alone.
     let mut is_joining = false;
     let mut found: Vec<Isolation> = Vec::new();
@@ -98,7 +98,7 @@ fn of_member(node: usize, member: &NightMember) -> Vec<Isolation> {
 }
 
 /// When a node that others missed at a time had itself lost others; the same time if it had not.
-pub(crate) fn lost_others_ms(member: &NightMember, at_ms: i64) -> i64 {
+pub(crate) fn lost_others_ms(member: &IncidentMember, at_ms: i64) -> i64 {
     let mut since = None;
     for moment in member.moments().iter().take_while(|moment| moment.at_ms <= at_ms) {
         match moment.said {
@@ -117,17 +117,18 @@ pub(crate) fn lost_others_ms(member: &NightMember, at_ms: i64) -> i64 {
 }
 
 /// How long masters waited after their return until the cluster was up for them: the node timeout, if it is below five seconds.
-pub(crate) fn rejoin_delay_ms(night: &Night, isolations: &[Isolation]) -> Option<i64> {
-    let is_master = |node: usize, at_ms: i64| night.is_master(node, at_ms) == Some(true);
+pub(crate) fn rejoin_delay_ms(incident: &LoggedIncident, isolations: &[Isolation]) -> Option<i64> {
+    let is_master = |node: usize, at_ms: i64| incident.is_master(node, at_ms) == Some(true);
     let mut delays: Vec<i64> = isolations
         .iter()
         .filter_map(|isolation| {
             let until_ms = isolation.until_ms.filter(|until_ms| is_master(isolation.node, *until_ms))?;
-            let cleared =
-                night.members.iter().flat_map(NightMember::moments).filter_map(|moment| match moment.said {
+            let cleared = incident.members.iter().flat_map(IncidentMember::moments).filter_map(|moment| {
+                match moment.said {
                     LogStatement::FailCleared(_) | LogStatement::FailExpired(_) => Some(moment.at_ms),
                     _ => None,
-                });
+                }
+            });
             // Replicas do not wait.
             let replicas = isolations
                 .iter()

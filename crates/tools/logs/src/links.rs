@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::fault::{Certainty, Fault, FaultKind, list};
-use crate::night::Night;
+use crate::incident::LoggedIncident;
 use crate::outage::NodeOutage;
 use crate::reading::said::LogStatement;
 use crate::reading::time::clock;
@@ -16,9 +16,14 @@ const APART_MS: i64 = 60_000;
 type NodePair = (usize, usize);
 
 /// Suspicions that came to nothing: one node that lost several others was cut off, and a single pair lost its link.
-pub(crate) fn faults(night: &Night, outages: &[NodeOutage], known: &[Fault], timeout_ms: i64) -> Vec<Fault> {
+pub(crate) fn faults(
+    incident: &LoggedIncident,
+    outages: &[NodeOutage],
+    known: &[Fault],
+    timeout_ms: i64,
+) -> Vec<Fault> {
     let mut faults = Vec::new();
-    for mut pairs in open_suspicions(night, outages, known, timeout_ms) {
+    for mut pairs in open_suspicions(incident, outages, known, timeout_ms) {
         while let Some((first, since_ms)) = pairs.iter().map(|(pair, at_ms)| (*pair, *at_ms)).next() {
             let count = |node: usize| pairs.keys().filter(|pair| pair.0 == node || pair.1 == node).count();
             let busiest =
@@ -35,14 +40,14 @@ pub(crate) fn faults(night: &Night, outages: &[NodeOutage], known: &[Fault], tim
                     if !is_suspected {
                         continue;
                     }
-                    cut_off(night, node, since_ms, timeout_ms)
+                    cut_off(incident, node, since_ms, timeout_ms)
                 }
                 None => {
                     pairs.remove(&first);
-                    if !can_tell_link_cut(night, first) {
+                    if !can_tell_link_cut(incident, first) {
                         continue;
                     }
-                    link_cut(night, first, since_ms, timeout_ms)
+                    link_cut(incident, first, since_ms, timeout_ms)
                 }
             });
         }
@@ -52,17 +57,19 @@ pub(crate) fn faults(night: &Night, outages: &[NodeOutage], known: &[Fault], tim
 
 /// When each pair first lost each other, for each stretch of time; without those that a fault explains.
 fn open_suspicions(
-    night: &Night,
+    incident: &LoggedIncident,
     outages: &[NodeOutage],
     known: &[Fault],
     timeout_ms: i64,
 ) -> Vec<BTreeMap<NodePair, i64>> {
     let mut moments = BTreeSet::new();
-    for (index, member) in night.members.iter().enumerate() {
+    for (index, member) in incident.members.iter().enumerate() {
         for moment in member.moments() {
             let (by, subject) = match moment.said {
-                LogStatement::Pfail(subject) => (Some(index), night.member(subject)),
-                LogStatement::Reported(reporter, subject) => (night.member(reporter), night.member(subject)),
+                LogStatement::Pfail(subject) => (Some(index), incident.member(subject)),
+                LogStatement::Reported(reporter, subject) => {
+                    (incident.member(reporter), incident.member(subject))
+                }
                 _ => continue,
             };
             moments.extend(
@@ -102,21 +109,21 @@ fn open_suspicions(
 
 /// Whether the logs tell a broken link from the failure of one end: both ends have a log, or two other nodes would have
 /// logged their suspicion too.
-fn can_tell_link_cut(night: &Night, (by, subject): NodePair) -> bool {
-    let others = (0..night.members.len()).filter(|node| ![by, subject].contains(node));
-    [by, subject].iter().all(|node| night.members[*node].log.is_some())
-        || others.filter(|node| !night.members[*node].is_poorly_known()).count() >= 2
+fn can_tell_link_cut(incident: &LoggedIncident, (by, subject): NodePair) -> bool {
+    let others = (0..incident.members.len()).filter(|node| ![by, subject].contains(node));
+    [by, subject].iter().all(|node| incident.members[*node].log.is_some())
+        || others.filter(|node| !incident.members[*node].is_poorly_known()).count() >= 2
 }
 
-fn cut_off(night: &Night, node: usize, since_ms: i64, timeout_ms: i64) -> Fault {
-    let name = &night.members[node].name;
+fn cut_off(incident: &LoggedIncident, node: usize, since_ms: i64, timeout_ms: i64) -> Fault {
+    let name = &incident.members[node].name;
     let because = format!("{name} and several others suspected each other from {}", clock(since_ms));
-    let others = (0..night.members.len()).filter(|other| *other != node).collect();
+    let others = (0..incident.members.len()).filter(|other| *other != node).collect();
     Fault {
         at_ms: since_ms - timeout_ms * TO_PFAIL / 100,
         within_ms: timeout_ms / 2,
         // Had it lasted, a FAIL would have followed.
-        assumed_until_ms: if night.span_ms().1 > since_ms + timeout_ms {
+        assumed_until_ms: if incident.span_ms().1 > since_ms + timeout_ms {
             Some(since_ms + timeout_ms / 10)
         } else {
             None
@@ -128,11 +135,11 @@ fn cut_off(night: &Night, node: usize, since_ms: i64, timeout_ms: i64) -> Fault 
     }
 }
 
-fn link_cut(night: &Night, (by, subject): NodePair, since_ms: i64, timeout_ms: i64) -> Fault {
+fn link_cut(incident: &LoggedIncident, (by, subject): NodePair, since_ms: i64, timeout_ms: i64) -> Fault {
     let because = format!(
         "{} suspected {} from {}, and no other node logged that suspicion",
-        list(night, &[by]),
-        list(night, &[subject]),
+        list(incident, &[by]),
+        list(incident, &[subject]),
         clock(since_ms)
     );
     Fault {
@@ -140,7 +147,8 @@ fn link_cut(night: &Night, (by, subject): NodePair, since_ms: i64, timeout_ms: i
         within_ms: timeout_ms / 2,
         nodes: vec![by.min(subject), by.max(subject)],
         // Only all logs together show that no other node did.
-        certainty: if night.members.len() > 2 && night.members.iter().all(|member| !member.is_poorly_known())
+        certainty: if incident.members.len() > 2
+            && incident.members.iter().all(|member| !member.is_poorly_known())
         {
             Certainty::Likely
         } else {

@@ -7,7 +7,7 @@ use rcsim_protocol::SharedSort;
 use rcsim_protocol::phrases::counted_with_commas;
 
 use crate::fault::Certainty;
-use crate::night::Night;
+use crate::incident::LoggedIncident;
 use crate::reading::log::TimedStatement;
 use crate::reading::said::{DataFile, IdOrigin, LogStatement};
 use crate::reading::time::{clock, written};
@@ -45,7 +45,7 @@ impl LossKind {
 pub struct LoggedLoss {
     /// How.
     pub kind: LossKind,
-    /// The master that lacks the data, as an index of [`Night::members`].
+    /// The master that lacks the data, as an index of [`LoggedIncident::members`].
     pub node: usize,
     /// Its election or its start, by the common clock.
     pub at_ms: i64,
@@ -60,12 +60,12 @@ pub struct LoggedLoss {
 }
 
 /// All signs of lost data, in order.
-pub(crate) fn all(night: &Night) -> Vec<LoggedLoss> {
+pub(crate) fn all(incident: &LoggedIncident) -> Vec<LoggedLoss> {
     let mut losses = Vec::new();
-    for (node, member) in night.members.iter().enumerate() {
+    for (node, member) in incident.members.iter().enumerate() {
         for (index, moment) in member.moments().iter().enumerate() {
             let (before, after) = member.moments().split_at(index);
-            let line = Line { night, node, at_ms: moment.at_ms, before, after: &after[1..] };
+            let line = Line { incident, node, at_ms: moment.at_ms, before, after: &after[1..] };
             losses.extend(match moment.said {
                 LogStatement::ElectionWon => line.unsynced_successor(),
                 LogStatement::Identity(_, IdOrigin::Loaded) => line.restarted_master(),
@@ -115,7 +115,7 @@ fn keys_in_words(keys: i64) -> String {
 
 /// One statement of a node, between the others of its log.
 struct Line<'a> {
-    night: &'a Night,
+    incident: &'a LoggedIncident,
     node: usize,
     at_ms: i64,
     before: &'a [TimedStatement],
@@ -124,7 +124,7 @@ struct Line<'a> {
 
 impl Line<'_> {
     fn name(&self) -> &str {
-        &self.night.members[self.node].name
+        &self.incident.members[self.node].name
     }
 
     /// The loss behind a won election, if the winner had no replication offset and had not finished its sync.
@@ -180,7 +180,7 @@ impl Line<'_> {
             (Some(DataFile::Snapshot), keys) => self.rollback(life, keys)?,
         };
         for (replica, synced_ms) in self.copies() {
-            let name = &self.night.members[replica].name;
+            let name = &self.incident.members[replica].name;
             loss.because.push(format!(
                 "its replica {name} replaced its own data with a copy at {}",
                 clock(synced_ms)
@@ -218,7 +218,7 @@ impl Line<'_> {
         // An excerpt may have left out the load.
         let is_confirmed =
             earlier.is_some() || life.iter().any(|moment| moment.said.is_notice("other-history"));
-        if !is_confirmed && self.night.members[self.node].is_poorly_known() {
+        if !is_confirmed && self.incident.members[self.node].is_poorly_known() {
             return None;
         }
         let certainty = if is_confirmed { Certainty::Likely } else { Certainty::Unsure };
@@ -273,35 +273,36 @@ impl Line<'_> {
     fn has_crashed(&self) -> bool {
         let started = self.before.iter().rposition(|moment| moment.said == LogStatement::Starting);
         let Some(started) = started else { return false };
-        let has_lines = self.night.members[self.node].last_line_before(self.before[started].at_ms).is_some();
+        let has_lines =
+            self.incident.members[self.node].last_line_before(self.before[started].at_ms).is_some();
         let mut previous =
             self.before[..started].iter().rev().take_while(|it| it.said != LogStatement::Starting);
         has_lines && !previous.any(|moment| moment.said == LogStatement::Exiting)
     }
 
     fn replicas(&self) -> impl Iterator<Item = usize> {
-        (0..self.night.members.len()).filter(|member| {
-            self.night.master_of(*member, self.at_ms) == Some(self.node)
-                && !self.night.is_master_guessed(*member, self.at_ms)
-                && self.night.is_master(*member, self.at_ms) == Some(false)
+        (0..self.incident.members.len()).filter(|member| {
+            self.incident.master_of(*member, self.at_ms) == Some(self.node)
+                && !self.incident.is_master_guessed(*member, self.at_ms)
+                && self.incident.is_master(*member, self.at_ms) == Some(false)
         })
     }
 
     /// The last number of keys that the node or one of its replicas had loaded before, in words, if it is above `keys`.
     fn earlier_count(&self, keys: i64) -> Option<String> {
         let last_load = |member: usize| {
-            let mut earlier = self.night.members[member].between(i64::MIN, self.at_ms - 1).iter().rev();
+            let mut earlier = self.incident.members[member].between(i64::MIN, self.at_ms - 1).iter().rev();
             earlier.find_map(|moment| Some((moment.at_ms, keys_loaded(moment)?, member)))
         };
         let (at_ms, count, member) = self.replicas().chain([self.node]).filter_map(last_load).max()?;
-        let name = &self.night.members[member].name;
+        let name = &self.incident.members[member].name;
         (count > keys).then(|| format!("{name} had loaded {} at {}", keys_in_words(count), written(at_ms)))
     }
 
     /// The replicas whose first sync after the restart was a full one, each with its time.
     fn copies(&self) -> impl Iterator<Item = (usize, i64)> {
         self.replicas().filter_map(|replica| {
-            let mut later = self.night.members[replica].between(self.at_ms, i64::MAX).iter();
+            let mut later = self.incident.members[replica].between(self.at_ms, i64::MAX).iter();
             let next =
                 later.find(|it| it.said.changes_role() || matches!(it.said, LogStatement::Synced(_)))?;
             (next.said == LogStatement::Synced(true)).then_some((replica, next.at_ms))

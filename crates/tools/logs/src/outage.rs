@@ -3,7 +3,7 @@
 use rcsim_protocol::SharedSort;
 
 use crate::fault::Fault;
-use crate::night::Night;
+use crate::incident::LoggedIncident;
 use crate::reading::said::LogStatement;
 use crate::timeout::{TO_FAIL, TO_PFAIL};
 
@@ -60,24 +60,24 @@ impl NodeOutage {
 }
 
 /// All outages, in order.
-pub(crate) fn outages(night: &Night) -> Vec<NodeOutage> {
+pub(crate) fn outages(incident: &LoggedIncident) -> Vec<NodeOutage> {
     let mut outages: Vec<NodeOutage> = Vec::new();
     let mut changes: Vec<(i64, usize, StateChange)> = Vec::new();
-    for (index, member) in night.members.iter().enumerate() {
+    for (index, member) in incident.members.iter().enumerate() {
         for moment in member.moments() {
             let (id, change) = match moment.said {
                 LogStatement::Pfail(id) | LogStatement::Reported(_, id) => (id, StateChange::Suspected),
                 LogStatement::Fail(id) => (id, StateChange::Failed(Some(index))),
-                LogStatement::FailReceived(by, id) => (id, StateChange::Failed(night.member(by))),
+                LogStatement::FailReceived(by, id) => (id, StateChange::Failed(incident.member(by))),
                 LogStatement::FailCleared(id) => (id, StateChange::Cleared),
                 LogStatement::FailExpired(id) => (id, StateChange::Expired),
                 _ => continue,
             };
-            changes.extend(night.member(id).map(|subject| (moment.at_ms, subject, change)));
+            changes.extend(incident.member(id).map(|subject| (moment.at_ms, subject, change)));
         }
     }
     changes.shared_sort();
-    let mut suspected: Vec<Option<i64>> = vec![None; night.members.len()];
+    let mut suspected: Vec<Option<i64>> = vec![None; incident.members.len()];
     for (at_ms, subject, change) in changes {
         let last = outages.iter_mut().rfind(|outage| outage.subject == subject);
         match (change, last) {
@@ -115,17 +115,17 @@ pub(crate) fn outages(night: &Night) -> Vec<NodeOutage> {
             (StateChange::Cleared | StateChange::Expired, None) => {}
         }
     }
-    outages.retain(|outage| !is_replaced_id(night, outage));
+    outages.retain(|outage| !is_replaced_id(incident, outage));
     outages
 }
 
 /// Whether the node was marked FAIL because its address answered with another ID, as Valkey does: it was not out of reach.
-fn is_replaced_id(night: &Night, outage: &NodeOutage) -> bool {
+fn is_replaced_id(incident: &LoggedIncident, outage: &NodeOutage) -> bool {
     let is_mismatch = |said: &LogStatement| {
         matches!(said, LogStatement::Notice(notice)
-            if notice.kind.word == "other-id-at-address" && notice.about.and_then(|id| night.member(id)) == Some(outage.subject))
+            if notice.kind.word == "other-id-at-address" && notice.about.and_then(|id| incident.member(id)) == Some(outage.subject))
     };
-    night.members.iter().any(|member| member.said_near(outage.failed_ms, MISMATCH_MS, is_mismatch))
+    incident.members.iter().any(|member| member.said_near(outage.failed_ms, MISMATCH_MS, is_mismatch))
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -3,8 +3,8 @@
 use rcsim_protocol::SharedSort;
 
 use crate::fault::{Certainty, Fault, FaultKind, is_dead, list};
+use crate::incident::LoggedIncident;
 use crate::isolation::{Isolation, TO_MINORITY, isolations};
-use crate::night::Night;
 use crate::outage::NodeOutage;
 use crate::reading::said::LogStatement;
 use crate::reading::time::clock;
@@ -29,19 +29,24 @@ pub(crate) struct LostMajority {
 }
 
 /// The partitions that explain why nodes lost the majority, and why others missed these.
-pub(crate) fn faults(night: &Night, outages: &[NodeOutage], known: &[Fault], timeout_ms: i64) -> Vec<Fault> {
-    let mut losses: Vec<LostMajority> = isolations(night)
+pub(crate) fn faults(
+    incident: &LoggedIncident,
+    outages: &[NodeOutage],
+    known: &[Fault],
+    timeout_ms: i64,
+) -> Vec<Fault> {
+    let mut losses: Vec<LostMajority> = isolations(incident)
         .iter()
-        .filter(|isolation| !is_majority_dead(night, known, isolation.since_ms))
+        .filter(|isolation| !is_majority_dead(incident, known, isolation.since_ms))
         .filter(|isolation| !outages.iter().any(|outage| is_waking(outage, isolation, timeout_ms)))
         .filter(|isolation| !stands_still(known, isolation.node, isolation.since_ms))
-        .map(|isolation| of_isolation(night, outages, isolation, timeout_ms))
+        .map(|isolation| of_isolation(incident, outages, isolation, timeout_ms))
         .collect();
     for outage in outages.iter().filter(|outage| !outage.is_end_of_process(known, timeout_ms)) {
         let near = outage.failed_ms - 2 * timeout_ms..=outage.cleared_ms.unwrap_or(i64::MAX);
         let is_listed =
             losses.iter().any(|loss| loss.node == outage.subject && near.contains(&loss.since_ms));
-        if let Some(since_ms) = sign_of_loss(night, outage, timeout_ms)
+        if let Some(since_ms) = sign_of_loss(incident, outage, timeout_ms)
             .filter(|at_ms| !is_listed && !stands_still(known, outage.subject, *at_ms))
         {
             losses.push(LostMajority {
@@ -68,19 +73,19 @@ pub(crate) fn faults(night: &Night, outages: &[NodeOutage], known: &[Fault], tim
     }
     groups.iter_mut().for_each(|group| add_silent(group, outages, known, timeout_ms));
     // One node that reports the cluster as down may have many reasons; a partition needs a second witness.
-    let is_complete = night.members.iter().all(|member| !member.is_poorly_known());
+    let is_complete = incident.members.iter().all(|member| !member.is_poorly_known());
     groups.retain(|group| {
         let misses_others = |loss: &LostMajority| {
             let is_miss =
                 |said: &LogStatement| matches!(said, LogStatement::InMinority | LogStatement::Pfail(_));
-            night.members[loss.node].said_near(loss.since_ms, timeout_ms, is_miss)
+            incident.members[loss.node].said_near(loss.since_ms, timeout_ms, is_miss)
         };
         // A slot without a master takes the cluster down for all nodes.
-        let is_split = group.len() < night.members.len() || group.iter().any(misses_others);
+        let is_split = group.len() < incident.members.len() || group.iter().any(misses_others);
         is_complete && group.len() > 1 && is_split
             || outages.iter().any(|outage| is_missed(outage, group, timeout_ms))
     });
-    let of_losses = |losses: &Vec<LostMajority>| of_losses(night, outages, known, losses, timeout_ms);
+    let of_losses = |losses: &Vec<LostMajority>| of_losses(incident, outages, known, losses, timeout_ms);
     let mut faults: Vec<Fault> = groups.iter().map(of_losses).collect();
     faults.retain(|fault| !fault.nodes.is_empty());
     doubt_short_breaks(&mut faults, timeout_ms);
@@ -177,20 +182,20 @@ pub(crate) fn explains(partition: &Fault, outage: &NodeOutage, timeout_ms: i64) 
 }
 
 /// Whether the masters that still ran were no majority.
-fn is_majority_dead(night: &Night, known: &[Fault], at_ms: i64) -> bool {
+fn is_majority_dead(incident: &LoggedIncident, known: &[Fault], at_ms: i64) -> bool {
     let is_dead = |node: usize| is_dead(known, node, at_ms);
     // Another node has the slots of such a master.
     let is_replaced = |node: usize| {
-        night.members.iter().enumerate().any(|(index, member)| {
+        incident.members.iter().enumerate().any(|(index, member)| {
             member.moments().iter().any(|moment| {
                 moment.at_ms <= at_ms
                     && matches!(moment.said, LogStatement::ElectionWon | LogStatement::FailoverRequested(_))
-                    && night.master_of(index, moment.at_ms - 1) == Some(node)
+                    && incident.master_of(index, moment.at_ms - 1) == Some(node)
             })
         })
     };
-    let masters: Vec<usize> = (0..night.members.len())
-        .filter(|node| night.is_master(*node, at_ms - 1) == Some(true))
+    let masters: Vec<usize> = (0..incident.members.len())
+        .filter(|node| incident.is_master(*node, at_ms - 1) == Some(true))
         .filter(|node| !is_dead(*node) || !is_replaced(*node))
         .collect();
     let dead = masters.iter().filter(|node| is_dead(**node)).count();
@@ -198,14 +203,14 @@ fn is_majority_dead(night: &Night, known: &[Fault], at_ms: i64) -> bool {
 }
 
 fn of_isolation(
-    night: &Night,
+    incident: &LoggedIncident,
     outages: &[NodeOutage],
     isolation: &Isolation,
     timeout_ms: i64,
 ) -> LostMajority {
     let Isolation { node, since_ms, .. } = *isolation;
     // A master waits for the node timeout after its return.
-    let up_ms = isolation.until_ms.map(|until_ms| match night.is_master(node, until_ms) {
+    let up_ms = isolation.until_ms.map(|until_ms| match incident.is_master(node, until_ms) {
         Some(true) => (until_ms - timeout_ms.clamp(500, 5_000)).max(since_ms),
         _ => until_ms,
     });
@@ -217,12 +222,12 @@ fn of_isolation(
 }
 
 /// When a node that others missed had itself lost others.
-fn sign_of_loss(night: &Night, outage: &NodeOutage, timeout_ms: i64) -> Option<i64> {
+fn sign_of_loss(incident: &LoggedIncident, outage: &NodeOutage, timeout_ms: i64) -> Option<i64> {
     let back_ms = outage.cleared_ms.unwrap_or(i64::MAX);
     // What it writes on its return does not count.
     let until_ms = back_ms.saturating_sub(RETURN_MS.min(timeout_ms / 2));
     let range = outage.failed_ms - timeout_ms * 3 / 4..until_ms;
-    let signs = night.members[outage.subject].moments().iter();
+    let signs = incident.members[outage.subject].moments().iter();
     let mut signs = signs.filter(|moment| range.contains(&moment.at_ms));
     let sign = signs.find(|moment| {
         matches!(
@@ -238,7 +243,7 @@ fn sign_of_loss(night: &Night, outage: &NodeOutage, timeout_ms: i64) -> Option<i
 }
 
 fn of_losses(
-    night: &Night,
+    incident: &LoggedIncident,
     outages: &[NodeOutage],
     known: &[Fault],
     losses: &[LostMajority],
@@ -252,12 +257,12 @@ fn of_losses(
     let noticed_ms = middle(losses.iter().map(|loss| loss.since_ms).collect()).unwrap_or(since_ms);
     let until_ms = middle(losses.iter().filter_map(|loss| loss.until_ms).collect());
     let until_ms = until_ms.map(|until_ms| until_ms.max(noticed_ms));
-    let Sides { mut sides, main, is_open } = sides(night, losses, known, timeout_ms);
+    let Sides { mut sides, main, is_open } = sides(incident, losses, known, timeout_ms);
     let lost: Vec<usize> = losses.iter().map(|loss| loss.node).collect();
     let heard: Vec<usize> = losses.iter().filter(|loss| !loss.is_silent).map(|loss| loss.node).collect();
     let because = format!(
         "{} kept running, and reported the cluster as down or lost contact with other nodes from {}",
-        list(night, &heard),
+        list(incident, &heard),
         clock(since_ms)
     );
     let mut fault = Fault {
@@ -266,13 +271,13 @@ fn of_losses(
         certainty: Certainty::Likely,
         ..Fault::said(noticed_ms - timeout_ms * TO_MINORITY / 100, FaultKind::Partition, lost[0], because)
     };
-    let is_awake = was_awake(night, &main, outages, losses, until_ms, timeout_ms);
-    let has_master = main.iter().any(|node| night.is_master(*node, since_ms) == Some(true));
+    let is_awake = was_awake(incident, &main, outages, losses, until_ms, timeout_ms);
+    let has_master = main.iter().any(|node| incident.is_master(*node, since_ms) == Some(true));
     if has_master && !is_awake {
         fault.certainty = Certainty::Unsure;
         if until_ms.is_none_or(|until_ms| until_ms - since_ms > timeout_ms) {
-            let masters = main.iter().filter(|node| night.is_master(**node, since_ms) == Some(true));
-            fault.because.push(format!("{} logged nothing during that time", list(night, &main)));
+            let masters = main.iter().filter(|node| incident.is_master(**node, since_ms) == Some(true));
+            fault.because.push(format!("{} logged nothing during that time", list(incident, &main)));
             return Fault {
                 kind: FaultKind::Pause,
                 nodes: masters.copied().collect(),
@@ -296,18 +301,18 @@ fn of_losses(
         fault.certainty = Certainty::Unsure;
         fault.or.push("the other masters were down, or some slots had no master");
     }
-    add_first_fail(&mut fault, night, outages, losses, timeout_ms);
+    add_first_fail(&mut fault, incident, outages, losses, timeout_ms);
     if !main.is_empty() {
         sides.push(main);
     }
     fault.nodes = sides[..sides.len().saturating_sub(1)].concat();
-    drop_unseen_end(&mut fault, night, losses);
+    drop_unseen_end(&mut fault, incident, losses);
     Fault { sides, ..fault }
 }
 
 /// Whether the nodes on the `main` side showed any sign of life while the others had lost the majority.
 fn was_awake(
-    night: &Night,
+    incident: &LoggedIncident,
     main: &[usize],
     outages: &[NodeOutage],
     losses: &[LostMajority],
@@ -317,7 +322,7 @@ fn was_awake(
     // The others must have done something meanwhile, if it was long enough.
     let range = losses[0].since_ms - timeout_ms / 2..until_ms.map_or(i64::MAX, |until_ms| until_ms - 100);
     let may_have_logged = |node: &usize| {
-        let member = &night.members[*node];
+        let member = &incident.members[*node];
         member.log.is_none() || member.moments().iter().any(|moment| range.contains(&moment.at_ms))
     };
     // Only running masters mark a node FAIL.
@@ -328,7 +333,7 @@ fn was_awake(
 /// Adds the first FAIL of a node that was cut off to the evidence, which may also show an earlier start of the partition.
 fn add_first_fail(
     fault: &mut Fault,
-    night: &Night,
+    incident: &LoggedIncident,
     outages: &[NodeOutage],
     losses: &[LostMajority],
     timeout_ms: i64,
@@ -343,7 +348,7 @@ fn add_first_fail(
     if let Some(first) = missed.min_by_key(|outage| outage.failed_ms) {
         let why = format!(
             "other nodes marked {} as FAIL at {}",
-            list(night, &[first.subject]),
+            list(incident, &[first.subject]),
             clock(first.failed_ms)
         );
         fault.because.push(why);
@@ -352,13 +357,13 @@ fn add_first_fail(
 }
 
 /// Leaves the partition without an end if no line shows the return of some node that was cut off.
-fn drop_unseen_end(fault: &mut Fault, night: &Night, losses: &[LostMajority]) {
+fn drop_unseen_end(fault: &mut Fault, incident: &LoggedIncident, losses: &[LostMajority]) {
     let own = losses.iter().filter(|loss| fault.nodes.contains(&loss.node));
     let away: Vec<usize> = own.filter(|loss| loss.until_ms.is_none()).map(|loss| loss.node).collect();
     if !away.is_empty()
         && let Some(until_ms) = fault.until_ms.take()
     {
-        let away = list(night, &away);
+        let away = list(incident, &away);
         fault.because.push(format!(
             "some nodes had a majority again at about {}, but no line shows the return of {away}",
             clock(until_ms)

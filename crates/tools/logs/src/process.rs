@@ -1,7 +1,7 @@
 //! Processes that ended and began: by what their own logs say, and by the connections that broke with them.
 
 use crate::fault::{Certainty, Fault, FaultKind};
-use crate::night::{Night, NightMember};
+use crate::incident::{IncidentMember, LoggedIncident};
 use crate::outage::NodeOutage;
 use crate::reading::notice::Effect;
 use crate::reading::said::{IdOrigin, LogStatement, Trouble};
@@ -22,12 +22,12 @@ const COMMON_START_MS: i64 = 3000;
 pub(crate) const REJECTED: &str = "it ran at another address, or a firewall rejected connections to it";
 
 /// The stops, crashes and restarts of all nodes.
-pub(crate) fn faults(night: &Night, outages: &[NodeOutage], timeout_ms: i64) -> Vec<Fault> {
-    (0..night.members.len()).flat_map(|node| of_node(night, node, outages, timeout_ms)).collect()
+pub(crate) fn faults(incident: &LoggedIncident, outages: &[NodeOutage], timeout_ms: i64) -> Vec<Fault> {
+    (0..incident.members.len()).flat_map(|node| of_node(incident, node, outages, timeout_ms)).collect()
 }
 
-fn of_node(night: &Night, node: usize, outages: &[NodeOutage], timeout_ms: i64) -> Vec<Fault> {
-    let member = &night.members[node];
+fn of_node(incident: &LoggedIncident, node: usize, outages: &[NodeOutage], timeout_ms: i64) -> Vec<Fault> {
+    let member = &incident.members[node];
     let mut faults: Vec<Fault> = Vec::new();
     let mut ending: Option<ProcessEnd> = None;
     for (index, moment) in member.moments().iter().enumerate() {
@@ -44,21 +44,21 @@ fn of_node(night: &Night, node: usize, outages: &[NodeOutage], timeout_ms: i64) 
         match (ending.take(), member.last_line_before(at_ms)) {
             (Some(said), _) => faults.extend(said_end(said, node)),
             (None, Some(last_ms)) => {
-                faults.push(unsaid_end(night, node, last_ms, at_ms, outages, timeout_ms))
+                faults.push(unsaid_end(incident, node, last_ms, at_ms, outages, timeout_ms))
             }
             // The log begins with this process. There was another one if the others missed it.
             (None, None) => {
-                let (first_ms, _) = night.span_ms();
+                let (first_ms, _) = incident.span_ms();
                 let earliest_ms = first_ms.max(at_ms - FORGOTTEN_MS);
                 let is_new = own.clone().any(|said| matches!(said, LogStatement::Identity(_, IdOrigin::New)));
                 let is_missed = outages.iter().any(|outage| outage.contains(node, at_ms))
                     || !is_new
-                        && !is_common_start(night, at_ms)
-                        && closed_connections(night, node, earliest_ms, at_ms).is_some();
+                        && !is_common_start(incident, at_ms)
+                        && closed_connections(incident, node, earliest_ms, at_ms).is_some();
                 if !is_missed {
                     continue;
                 }
-                faults.push(unsaid_end(night, node, earliest_ms, at_ms, outages, timeout_ms));
+                faults.push(unsaid_end(incident, node, earliest_ms, at_ms, outages, timeout_ms));
             }
         }
         if !own.clone().any(|said| said.has_effect(Effect::StartFails)) {
@@ -72,14 +72,14 @@ fn of_node(night: &Night, node: usize, outages: &[NodeOutage], timeout_ms: i64) 
             let last_ms = member.log.as_ref().map_or(0, |log| log.last_ms());
             let missed = outages.iter().rfind(|outage| outage.subject == node && outage.cleared_ms.is_none());
             let missed = missed.filter(|outage| outage.failed_ms > last_ms);
-            let (_, end_ms) = night.span_ms();
-            let is_closed = |to_ms: i64| closed_connections(night, node, last_ms, to_ms);
+            let (_, end_ms) = incident.span_ms();
+            let is_closed = |to_ms: i64| closed_connections(incident, node, last_ms, to_ms);
             if let Some(outage) = missed.filter(|outage| is_closed(outage.failed_ms).is_some()) {
-                faults.push(unsaid_end(night, node, last_ms, outage.failed_ms, outages, timeout_ms));
+                faults.push(unsaid_end(incident, node, last_ms, outage.failed_ms, outages, timeout_ms));
             } else if is_closed(end_ms)
-                .is_some_and(|(at_ms, _)| at_ms >= last_ms && is_refused(night, node, at_ms))
+                .is_some_and(|(at_ms, _)| at_ms >= last_ms && is_refused(incident, node, at_ms))
             {
-                faults.push(unsaid_end(night, node, last_ms, end_ms, outages, timeout_ms));
+                faults.push(unsaid_end(incident, node, last_ms, end_ms, outages, timeout_ms));
             }
         }
         None => {}
@@ -89,15 +89,15 @@ fn of_node(night: &Night, node: usize, outages: &[NodeOutage], timeout_ms: i64) 
 
 /// Whether all logs begin with the start of a process, shortly before or after this time. A replica that starts first finds
 /// its master's port closed, which is no fault.
-fn is_common_start(night: &Night, at_ms: i64) -> bool {
-    let mut first_moments = night.members.iter().filter_map(|member| member.moments().first());
+fn is_common_start(incident: &LoggedIncident, at_ms: i64) -> bool {
+    let mut first_moments = incident.members.iter().filter_map(|member| member.moments().first());
     first_moments
         .all(|first| first.said == LogStatement::Starting && (first.at_ms - at_ms).abs() <= COMMON_START_MS)
 }
 
 /// Whether a replica has just started at this time, and its master's log begins a moment later.
-fn is_early_replica(night: &Night, replica: usize, master: usize, at_ms: i64) -> bool {
-    let [replica, master] = [replica, master].map(|node| night.members[node].moments().first());
+fn is_early_replica(incident: &LoggedIncident, replica: usize, master: usize, at_ms: i64) -> bool {
+    let [replica, master] = [replica, master].map(|node| incident.members[node].moments().first());
     [replica, master].iter().all(|first| {
         first.is_some_and(|first| {
             first.said == LogStatement::Starting && (first.at_ms - at_ms).abs() <= COMMON_START_MS
@@ -106,10 +106,10 @@ fn is_early_replica(night: &Night, replica: usize, master: usize, at_ms: i64) ->
 }
 
 /// Whether replicas of a node found nothing at its port, soon after a time.
-pub(crate) fn is_refused(night: &Night, node: usize, at_ms: i64) -> bool {
-    night.members.iter().enumerate().any(|(index, member)| {
+pub(crate) fn is_refused(incident: &LoggedIncident, node: usize, at_ms: i64) -> bool {
+    incident.members.iter().enumerate().any(|(index, member)| {
         member.between(at_ms, at_ms + 3_000).iter().any(|moment| {
-            moment.said == LogStatement::Refused && night.master_of(index, moment.at_ms) == Some(node)
+            moment.said == LogStatement::Refused && incident.master_of(index, moment.at_ms) == Some(node)
         })
     })
 }
@@ -159,7 +159,7 @@ fn said_end(ending: ProcessEnd, node: usize) -> Option<Fault> {
 }
 
 /// The start of a process that is not the node's first; `index` is that of its first moment.
-fn restart(member: &NightMember, node: usize, index: usize) -> Fault {
+fn restart(member: &IncidentMember, node: usize, index: usize) -> Fault {
     let (before, own) = member.moments().split_at(index);
     let identity = |said: &LogStatement| match said {
         LogStatement::Identity(id, origin) => Some((*id, *origin)),
@@ -186,20 +186,20 @@ fn restart(member: &NightMember, node: usize, index: usize) -> Fault {
 
 /// A process whose log breaks off, after its last line and before the time at which it is known to be gone.
 fn unsaid_end(
-    night: &Night,
+    incident: &LoggedIncident,
     node: usize,
     last_ms: i64,
     gone_ms: i64,
     outages: &[NodeOutage],
     timeout_ms: i64,
 ) -> Fault {
-    let has_line = night.members[node].last_line_before(last_ms + 1).is_some();
+    let has_line = incident.members[node].last_line_before(last_ms + 1).is_some();
     let because = match has_line {
         true => format!("its log ends after {} without a shutdown message", clock(last_ms)),
         false => "its log has no lines from this process".to_owned(),
     };
     let mut fault = Fault::said(last_ms, FaultKind::Crash, node, because);
-    let is_incomplete = !has_line || night.members[node].is_poorly_known();
+    let is_incomplete = !has_line || incident.members[node].is_poorly_known();
     if is_incomplete {
         fault.or.push("it was shut down, and those log lines are missing");
     }
@@ -208,7 +208,7 @@ fn unsaid_end(
         .find(|outage| outage.subject == node && (last_ms..gone_ms).contains(&outage.failed_ms));
     // A connection that breaks only after the FAIL was not closed by the end of the process.
     match closed_connections(
-        night,
+        incident,
         node,
         last_ms,
         missed.map_or(gone_ms, |outage| outage.failed_ms + JITTER_MS),
@@ -216,7 +216,7 @@ fn unsaid_end(
         Some((at_ms, why)) => {
             // A host that has lost power resets its old connections when it is back.
             let may_be_reset =
-                night.members[node].said_near(at_ms, RESET_MS, |said| *said == LogStatement::Starting);
+                incident.members[node].said_near(at_ms, RESET_MS, |said| *said == LogStatement::Starting);
             fault.or.extend(may_be_reset.then_some("its host lost power before that"));
             let certainty = if is_incomplete || may_be_reset { Certainty::Unsure } else { Certainty::Likely };
             Fault { at_ms, certainty, because: vec![why, fault.because.concat()], ..fault }
@@ -232,22 +232,22 @@ fn unsaid_end(
             };
             // The end of a process closes its connections, which a master or a replica of it would have logged.
             let is_witness = |other: usize| {
-                let member = &night.members[other];
-                night.are_partners(node, other, last_ms)
+                let member = &incident.members[other];
+                incident.are_partners(node, other, last_ms)
                     && !member.is_poorly_known()
                     && member.first_line_after(at_ms).is_some()
                     && !member.between(last_ms, gone_ms).iter().any(|moment| is_end_of_link(&moment.said))
             };
-            match (0..night.members.len()).find(|other| is_witness(*other)).filter(|_| !is_incomplete) {
-                Some(witness) => {
+            match (0..incident.members.len()).find(|other| is_witness(*other)) {
+                Some(witness) if !is_incomplete => {
                     fault.kind = FaultKind::PowerOff;
                     fault.because.push(format!(
                         "its replication connection with {} was never closed",
-                        night.members[witness].name
+                        incident.members[witness].name
                     ));
                     fault.or.push("it was killed while it was frozen or cut off");
                 }
-                None => fault.or.push("its host lost power"),
+                _ => fault.or.push("its host lost power"),
             }
             Fault { at_ms: at_ms.max(last_ms), within_ms, certainty: Certainty::Unsure, ..fault }
         }
@@ -257,44 +257,44 @@ fn unsaid_end(
 /// When other nodes lost their connections to a node, and which ones did: those to its replicas and to its master break with
 /// the process.
 pub(crate) fn closed_connections(
-    night: &Night,
+    incident: &LoggedIncident,
     node: usize,
     from_ms: i64,
     to_ms: i64,
 ) -> Option<(i64, String)> {
     let mut losses = Vec::new();
     for (index, moment) in
-        night.broken_connections(from_ms - JITTER_MS, to_ms).filter(|(index, _)| *index != node)
+        incident.broken_connections(from_ms - JITTER_MS, to_ms).filter(|(index, _)| *index != node)
     {
-        let member = &night.members[index];
+        let member = &incident.members[index];
         let is_its = match &moment.said {
             // A replica that is promoted, or has waited in vain, closes the connection itself.
             LogStatement::MasterLost => {
-                night.master_of(index, moment.at_ms - 1) == Some(node)
-                    && night.is_master(index, moment.at_ms) == Some(false)
+                incident.master_of(index, moment.at_ms - 1) == Some(node)
+                    && incident.is_master(index, moment.at_ms) == Some(false)
                     && !member.gave_up_at(moment.at_ms)
                     && !member.said_near(moment.at_ms, 100, |said| {
                         said.changes_role() || matches!(said, LogStatement::Migrating(_))
                     })
             }
             LogStatement::Refused => {
-                night.master_of(index, moment.at_ms) == Some(node)
+                incident.master_of(index, moment.at_ms) == Some(node)
                     && losses.iter().all(|(_, witness)| *witness != index)
-                    && night.members[node].log.is_some()
-                    && !is_early_replica(night, index, node, moment.at_ms)
+                    && incident.members[node].log.is_some()
+                    && !is_early_replica(incident, index, node, moment.at_ms)
             }
             // A demoted master drops its replicas, or notices only now that they have left.
             LogStatement::ReplicaLost(_)
-                if night.is_master(index, moment.at_ms + JITTER_MS) == Some(false) =>
+                if incident.is_master(index, moment.at_ms + JITTER_MS) == Some(false) =>
             {
                 false
             }
-            LogStatement::ReplicaLost(address) => match night.at_address(address) {
+            LogStatement::ReplicaLost(address) => match incident.at_address(address) {
                 Some(replica) => replica == node,
                 // The address is unknown, but this is the log of its master.
                 None => {
-                    let master = night.master_of(node, moment.at_ms);
-                    !night.members[node].has_address() && master == Some(index)
+                    let master = incident.master_of(node, moment.at_ms);
+                    !incident.members[node].has_address() && master == Some(index)
                 }
             },
             _ => false,
@@ -302,14 +302,14 @@ pub(crate) fn closed_connections(
         // A process that logs the same broken connection has outlived it.
         let is_lost =
             |said: &LogStatement| matches!(said, LogStatement::MasterLost | LogStatement::ReplicaLost(_));
-        if is_its && !night.members[node].said_near(moment.at_ms, JITTER_MS, is_lost) {
+        if is_its && !incident.members[node].said_near(moment.at_ms, JITTER_MS, is_lost) {
             losses.push((moment.at_ms, index));
         }
     }
     // Earlier ones were repaired, or the process would have been gone then.
     let (last_ms, _) = *losses.iter().max()?;
     let (at_ms, witness) = losses.into_iter().filter(|(at_ms, _)| last_ms - at_ms <= CLOSING_MS).min()?;
-    let witness = &night.members[witness].name;
+    let witness = &incident.members[witness].name;
     Some((at_ms, format!("{witness} had no replication connection with it from {}", clock(at_ms))))
 }
 

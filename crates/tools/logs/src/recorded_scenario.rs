@@ -10,8 +10,8 @@ use rcsim_scenario::{
 };
 
 use crate::fault::{Certainty, Fault, FaultKind, list};
-use crate::inference::NightExplanation;
-use crate::night::Night;
+use crate::incident::LoggedIncident;
+use crate::inference::IncidentExplanation;
 use crate::reading::said::{LogStatement, Takeover, Trouble};
 use crate::reading::time::{clock, written};
 use crate::role_hints::{masters_with_slots, replaced_masters};
@@ -31,12 +31,12 @@ const MOST_FAULTS: usize = 300;
 const MOST_MASTERS: usize = 333;
 const MOST_REPLICAS: usize = 5;
 
-/// The scenario of a night, with what it had to assume.
-pub fn scenario(night: &Night, explanation: &NightExplanation) -> (Scenario, Vec<String>) {
+/// The scenario of an incident, with what it had to assume.
+pub fn scenario(incident: &LoggedIncident, explanation: &IncidentExplanation) -> (Scenario, Vec<String>) {
     let mut assumed = Vec::new();
-    let (_, last_ms) = night.span_ms();
+    let (_, last_ms) = incident.span_ms();
     let quiet_ms = explanation.faults.first().map_or(last_ms, |fault| fault.at_ms - 1);
-    let moments = moments(night, if explanation.faults.is_empty() { i64::MAX } else { quiet_ms });
+    let moments = moments(incident, if explanation.faults.is_empty() { i64::MAX } else { quiet_ms });
     let start_ms = quiet_ms - LEAD_MS;
     let times = explanation
         .faults
@@ -51,10 +51,10 @@ pub fn scenario(night: &Night, explanation: &NightExplanation) -> (Scenario, Vec
 
     let mut scenario = Scenario::named("the night that the logs tell of");
     let mut paragraphs = vec![format!("Time 0 is {}, by the clocks of the logs.", written(start_ms))];
-    paragraphs.extend(explanation.faults.iter().take(MOST_FAULTS).map(|fault| paragraph(night, fault)));
+    paragraphs.extend(explanation.faults.iter().take(MOST_FAULTS).map(|fault| paragraph(incident, fault)));
     scenario.description = Some(paragraphs.join("\n"));
-    members(night, quiet_ms, &mut scenario, &mut assumed);
-    scenario.cluster.version = version(night.version(), &mut assumed);
+    members(incident, quiet_ms, &mut scenario, &mut assumed);
+    scenario.cluster.version = version(incident.version(), &mut assumed);
     let timeout = Span::from_millis(u64::try_from(explanation.timeout_ms).unwrap_or(15_000));
     scenario.cluster.settings.push(("cluster-node-timeout".to_owned(), timeout.as_millis().to_string()));
     if !explanation.is_timeout_known {
@@ -62,11 +62,11 @@ pub fn scenario(night: &Night, explanation: &NightExplanation) -> (Scenario, Vec
     }
 
     let names = scenario.node_names();
-    add_faults(night, explanation, &virtual_ms, &mut scenario, &mut assumed);
+    add_faults(incident, explanation, &virtual_ms, &mut scenario, &mut assumed);
     scenario.log = moments
         .into_iter()
         .map(|(at_ms, event, node, about)| {
-            let name = |member: Option<usize>| member.map(|member| night.members[member].name.clone());
+            let name = |member: Option<usize>| member.map(|member| incident.members[member].name.clone());
             LogMoment {
                 at: virtual_time(at_ms),
                 event: event.to_owned(),
@@ -85,8 +85,8 @@ pub fn scenario(night: &Night, explanation: &NightExplanation) -> (Scenario, Vec
 
 /// Adds a timeline entry for each fault of a simulated node. `virtual_ms` maps the times of the logs to those of the run.
 fn add_faults(
-    night: &Night,
-    explanation: &NightExplanation,
+    incident: &LoggedIncident,
+    explanation: &IncidentExplanation,
     virtual_ms: &BTreeMap<i64, u64>,
     scenario: &mut Scenario,
     assumed: &mut Vec<String>,
@@ -94,8 +94,8 @@ fn add_faults(
     let names = scenario.node_names();
     // After a fault that is guessed or missing, the simulated node may be in no state for the next one.
     let is_sure = explanation.faults.iter().all(|fault| fault.certainty != Certainty::Unsure)
-        && night.members.iter().all(|member| !member.is_poorly_known());
-    let is_simulated = |node: &usize| names.contains(&night.members[*node].name);
+        && incident.members.iter().all(|member| !member.is_poorly_known());
+    let is_simulated = |node: &usize| names.contains(&incident.members[*node].name);
     if explanation.faults.len() > MOST_FAULTS {
         assumed.push(format!(
             "only the first {MOST_FAULTS} faults matter; use --from and --to to choose others"
@@ -103,29 +103,30 @@ fn add_faults(
     }
     for fault in explanation.faults.iter().take(MOST_FAULTS) {
         let master = if fault.kind == FaultKind::ReplicationCut {
-            night.master_of(fault.nodes[0], fault.at_ms)
+            incident.master_of(fault.nodes[0], fault.at_ms)
         } else {
             None
         };
         if !fault.nodes.iter().chain(&master).all(is_simulated) {
             continue;
         }
-        let nodes: Vec<String> = fault.nodes.iter().map(|node| night.members[*node].name.clone()).collect();
+        let nodes: Vec<String> =
+            fault.nodes.iter().map(|node| incident.members[*node].name.clone()).collect();
         let length = |until_ms: i64| virtual_ms[&until_ms].saturating_sub(virtual_ms[&fault.at_ms]).max(1);
         let length =
             fault.until_ms.or(fault.assumed_until_ms).map(|until_ms| Span::from_millis(length(until_ms)));
-        assumed.extend(assumed_end(fault, &list(night, &fault.nodes)));
+        assumed.extend(assumed_end(fault, &list(incident, &fault.nodes)));
         if fault.kind == FaultKind::Unreachable {
             assumed.push(format!("{} was frozen while it did not answer", nodes[0]));
         }
-        if let Some(action) = action(night, fault, &nodes, length) {
+        if let Some(action) = action(incident, fault, &nodes, length) {
             let kind = action.kind();
             let number = 1 + scenario.timeline.iter().filter(|entry| entry.action.kind() == kind).count();
             scenario.timeline.push(Entry {
                 id: format!("{}-{number}", kind.word()),
                 when: When::At(Span::from_millis(virtual_ms[&fault.at_ms])),
                 action,
-                // Without the load of that night a disk may have nothing to write.
+                // Without the load of the real cluster a disk may have nothing to write.
                 must_fire: is_sure && !matches!(fault.kind, FaultKind::Disk(_)),
             });
         }
@@ -163,23 +164,24 @@ fn shortened(times: &BTreeSet<i64>, start_ms: i64, assumed: &mut Vec<String>) ->
     times.iter().map(|at_ms| (*at_ms, next(*at_ms))).gather()
 }
 
-fn paragraph(night: &Night, fault: &Fault) -> String {
+fn paragraph(incident: &LoggedIncident, fault: &Fault) -> String {
     let doubt = match fault.certainty {
         Certainty::Unsure => " (unsure)",
         Certainty::Likely => " (likely)",
         Certainty::Said => "",
     };
     let or = if fault.or.is_empty() { String::new() } else { format!(" Or: {}.", fault.or.join("; ")) };
-    format!("{} {}{doubt}: {}.{or}", clock(fault.at_ms), fault.text(night), fault.because.join("; "))
+    format!("{} {}{doubt}: {}.{or}", clock(fault.at_ms), fault.text(incident), fault.because.join("; "))
 }
 
 /// Masters first, then the replicas in the order in which the format deals them.
-fn members(night: &Night, at_ms: i64, scenario: &mut Scenario, assumed: &mut Vec<String>) {
-    let mut masters = likely_masters(night, at_ms);
-    let replicas: Vec<usize> = (0..night.members.len()).filter(|member| !masters.contains(member)).collect();
+fn members(incident: &LoggedIncident, at_ms: i64, scenario: &mut Scenario, assumed: &mut Vec<String>) {
+    let mut masters = likely_masters(incident, at_ms);
+    let replicas: Vec<usize> =
+        (0..incident.members.len()).filter(|member| !masters.contains(member)).collect();
     masters.truncate(MOST_MASTERS);
-    let name = |member: &usize| night.members[*member].name.clone();
-    masters.shared_sort_by_key(|member| natural(&night.members[*member].name));
+    let name = |member: &usize| incident.members[*member].name.clone();
+    masters.shared_sort_by_key(|member| natural(&incident.members[*member].name));
     let mut names: Vec<String> = masters.iter().map(name).collect();
     let mut unseen = 0;
     let mut stranger = |assumed: &mut Vec<String>, what: String| {
@@ -187,7 +189,7 @@ fn members(night: &Night, at_ms: i64, scenario: &mut Scenario, assumed: &mut Vec
         loop {
             unseen += 1;
             let name = format!("unseen-{unseen}");
-            if night.members.iter().all(|member| member.name != name) {
+            if incident.members.iter().all(|member| member.name != name) {
                 return name;
             }
         }
@@ -199,7 +201,7 @@ fn members(night: &Night, at_ms: i64, scenario: &mut Scenario, assumed: &mut Vec
         names.push(stranger(assumed, what));
     }
     let count = names.len();
-    let mut groups = replica_groups(night, at_ms, &masters, &replicas, &names, assumed);
+    let mut groups = replica_groups(incident, at_ms, &masters, &replicas, &names, assumed);
     let most = groups.iter().map(Vec::len).max().unwrap_or(0).min(MOST_REPLICAS);
     let mut settings = Vec::new();
     let mut order = Vec::new();
@@ -220,7 +222,7 @@ fn members(night: &Night, at_ms: i64, scenario: &mut Scenario, assumed: &mut Vec
         }
     }
     names.extend(order);
-    let left_out = night.members.iter().filter(|member| !names.contains(&member.name)).count();
+    let left_out = incident.members.iter().filter(|member| !names.contains(&member.name)).count();
     if left_out > 0 {
         assumed.push(format!(
             "{left_out} nodes and their faults can be left out: the cluster would be too large"
@@ -234,46 +236,46 @@ fn members(night: &Night, at_ms: i64, scenario: &mut Scenario, assumed: &mut Vec
 }
 
 /// The members that were masters at this time, and as many of unknown role as the cluster probably had.
-fn likely_masters(night: &Night, at_ms: i64) -> Vec<usize> {
-    let all = || 0..night.members.len();
+fn likely_masters(incident: &LoggedIncident, at_ms: i64) -> Vec<usize> {
+    let all = || 0..incident.members.len();
     let mut masters: Vec<usize> =
-        all().filter(|member| night.is_master(*member, at_ms) == Some(true)).collect();
+        all().filter(|member| incident.is_master(*member, at_ms) == Some(true)).collect();
     // A cluster has three masters at least. Of a large one half the nodes are masters, but not those that get votes.
-    let said = || night.members.iter().flat_map(|member| member.moments()).map(|moment| &moment.said);
+    let said = || incident.members.iter().flat_map(|member| member.moments()).map(|moment| &moment.said);
     let candidates = said().filter_map(|said| match said {
-        LogStatement::VoteGranted(id, _) | LogStatement::Reconfigured(id) => night.member(*id),
+        LogStatement::VoteGranted(id, _) | LogStatement::Reconfigured(id) => incident.member(*id),
         _ => None,
     });
     let candidates: BTreeSet<usize> = candidates.gather();
-    let replaced = replaced_masters(night);
-    let mut needed = masters_with_slots(night);
+    let replaced = replaced_masters(incident);
+    let mut needed = masters_with_slots(incident);
     needed.extend(replaced.values());
     let (needed, unknown): (Vec<usize>, Vec<usize>) = all()
-        .filter(|member| night.is_master(*member, at_ms).is_none())
+        .filter(|member| incident.is_master(*member, at_ms).is_none())
         .partition(|member| needed.contains(member) && !candidates.contains(member));
     masters.extend(needed);
-    let wanted = (night.members.len() / 2).max(3).saturating_sub(masters.len());
+    let wanted = (incident.members.len() / 2).max(3).saturating_sub(masters.len());
     masters.extend(unknown.into_iter().filter(|member| !candidates.contains(member)).take(wanted));
     masters
 }
 
 /// The names of the replicas of each master. `names` has the names of `masters`, and then those of assumed masters.
 fn replica_groups(
-    night: &Night,
+    incident: &LoggedIncident,
     at_ms: i64,
     masters: &[usize],
     replicas: &[usize],
     names: &[String],
     assumed: &mut Vec<String>,
 ) -> Vec<Vec<String>> {
-    let name = |member: &usize| night.members[*member].name.clone();
-    let replaced = replaced_masters(night);
+    let name = |member: &usize| incident.members[*member].name.clone();
+    let replaced = replaced_masters(incident);
     let mut groups: Vec<Vec<String>> = vec![Vec::new(); names.len()];
     let mut left = Vec::new();
     for replica in replicas {
-        let master = night.master_of(*replica, at_ms).or_else(|| replaced.get(replica).copied());
+        let master = incident.master_of(*replica, at_ms).or_else(|| replaced.get(replica).copied());
         if let Some(master) = master
-            && night.master_of(*replica, at_ms).is_none()
+            && incident.master_of(*replica, at_ms).is_none()
         {
             assumed.push(format!(
                 "{} is a replica of {}, because it started an election after that node's FAIL",
@@ -313,7 +315,12 @@ fn version(told: Option<&str>, assumed: &mut Vec<String>) -> Version {
 }
 
 /// What the timeline does for a fault; `None` if the logs do not tell enough.
-fn action(night: &Night, fault: &Fault, nodes: &[String], length: Option<Span>) -> Option<Action> {
+fn action(
+    incident: &LoggedIncident,
+    fault: &Fault,
+    nodes: &[String],
+    length: Option<Span>,
+) -> Option<Action> {
     let who = match nodes {
         [one] => Target::Node(one.clone()),
         more => Target::List(more.iter().cloned().map(Target::Node).collect()),
@@ -335,7 +342,7 @@ fn action(night: &Night, fault: &Fault, nodes: &[String], length: Option<Span>) 
         }
         FaultKind::Pause | FaultKind::Unreachable => Action::Pause { who, length },
         FaultKind::Partition => {
-            let name = |node: &usize| Target::Node(night.members[*node].name.clone());
+            let name = |node: &usize| Target::Node(incident.members[*node].name.clone());
             let (_, cut_off) = fault.sides.split_last()?;
             let mut groups: Vec<Vec<Target>> =
                 cut_off.iter().map(|side| side.iter().map(name).collect()).collect();
@@ -347,8 +354,8 @@ fn action(night: &Night, fault: &Fault, nodes: &[String], length: Option<Span>) 
             Action::Partition { groups, length }
         }
         FaultKind::ReplicationCut => {
-            let master = fault.nodes.first().and_then(|replica| night.master_of(*replica, fault.at_ms));
-            let master = master.map(|master| night.members[master].name.clone())?;
+            let master = fault.nodes.first().and_then(|replica| incident.master_of(*replica, fault.at_ms));
+            let master = master.map(|master| incident.members[master].name.clone())?;
             match length.is_none_or(|length| length > Span::from_secs(2)) {
                 true => Action::Partition { groups: vec![vec![who], vec![Target::Node(master)]], length },
                 false => {
@@ -373,19 +380,19 @@ fn action(night: &Night, fault: &Fault, nodes: &[String], length: Option<Span>) 
 type LogEvent = (i64, &'static str, Option<usize>, Option<usize>);
 
 /// What nodes decided, in order. Of a FAIL only the first one counts, because any node may be the first to see it.
-fn moments(night: &Night, from_ms: i64) -> Vec<LogEvent> {
+fn moments(incident: &LoggedIncident, from_ms: i64) -> Vec<LogEvent> {
     let mut events: Vec<LogEvent> = Vec::new();
-    for (index, member) in night.members.iter().enumerate() {
+    for (index, member) in incident.members.iter().enumerate() {
         let node = Some(index);
         for moment in member.moments().iter().filter(|moment| moment.at_ms >= from_ms) {
             let (event, node, about) = match moment.said {
                 LogStatement::Fail(subject) | LogStatement::FailReceived(_, subject) => {
-                    ("fail", None, night.member(subject))
+                    ("fail", None, incident.member(subject))
                 }
                 LogStatement::ElectionStarted(_) => ("election-started", node, None),
                 LogStatement::ElectionWon => ("promoted", node, None),
                 LogStatement::FailoverRequested(Takeover::Taken) => ("promoted", node, None),
-                LogStatement::Reconfigured(master) => ("reconfigured", node, night.member(master)),
+                LogStatement::Reconfigured(master) => ("reconfigured", node, incident.member(master)),
                 LogStatement::StateFail => ("state-fail", None, None),
                 LogStatement::StateOk => ("state-ok", None, None),
                 _ => continue,

@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use crate::fault::{Certainty, Fault, FaultKind, list};
-use crate::night::{Night, NightMember};
+use crate::incident::{IncidentMember, LoggedIncident};
 use crate::process::REJECTED;
 use crate::reading::log::TimedStatement;
 use crate::reading::notice::Effect;
@@ -24,20 +24,20 @@ const RESTART_MS: i64 = 50;
 const REPLICATION_TIMEOUT_MS: i64 = 60_000;
 
 /// Connections of replicas that broke without a reason that is already known.
-pub(crate) fn faults(night: &Night, known: &[Fault]) -> Vec<Fault> {
+pub(crate) fn faults(incident: &LoggedIncident, known: &[Fault]) -> Vec<Fault> {
     let mut faults: Vec<Fault> = Vec::new();
-    for (node, member) in night.members.iter().enumerate() {
+    for (node, member) in incident.members.iter().enumerate() {
         for moment in member.moments() {
             let fault = match moment.said {
-                LogStatement::Refused => dead_master(night, node, moment, known.iter().chain(&faults)),
+                LogStatement::Refused => dead_master(incident, node, moment, known.iter().chain(&faults)),
                 LogStatement::MasterLost if member.gave_up_at(moment.at_ms) => None,
-                LogStatement::MasterLost | LogStatement::MasterSilent => cut(night, node, moment, known),
-                LogStatement::ReplicaLost(_) => lost_replica(night, node, moment, known),
+                LogStatement::MasterLost | LogStatement::MasterSilent => cut(incident, node, moment, known),
+                LogStatement::ReplicaLost(_) => lost_replica(incident, node, moment, known),
                 _ => None,
             };
             let Some(fault) = fault else {
                 if moment.said == LogStatement::MasterLost {
-                    reopen(night, node, moment.at_ms, known, &mut faults);
+                    reopen(incident, node, moment.at_ms, known, &mut faults);
                 }
                 continue;
             };
@@ -56,13 +56,13 @@ pub(crate) fn faults(night: &Night, known: &[Fault]) -> Vec<Fault> {
 }
 
 /// Takes back the end of an interruption, if the link broke again at once and did not come back.
-fn reopen(night: &Night, replica: usize, at_ms: i64, known: &[Fault], faults: &mut [Fault]) {
+fn reopen(incident: &LoggedIncident, replica: usize, at_ms: i64, known: &[Fault], faults: &mut [Fault]) {
     let is_own = |fault: &&mut Fault| fault.kind == FaultKind::ReplicationCut && fault.nodes == [replica];
     let Some(cut) = faults.iter_mut().rfind(is_own) else { return };
-    let concerned = [Some(replica), night.master_of(replica, at_ms - 1)];
+    let concerned = [Some(replica), incident.master_of(replica, at_ms - 1)];
     if cut.until_ms.is_some_and(|until_ms| (0..SAME_CUT_MS).contains(&(at_ms - until_ms)))
-        && !is_explained(night, &concerned, at_ms..i64::MAX, false, known)
-        && !night.members[replica]
+        && !is_explained(incident, &concerned, at_ms..i64::MAX, false, known)
+        && !incident.members[replica]
             .between(at_ms, i64::MAX)
             .iter()
             .any(|later| matches!(later.said, LogStatement::Synced(_) | LogStatement::Refused))
@@ -73,22 +73,22 @@ fn reopen(night: &Night, replica: usize, at_ms: i64, known: &[Fault], faults: &m
 }
 
 /// A link that broke and came back. The one line of a link that broke has too many causes for a fault.
-fn cut(night: &Night, replica: usize, moment: &TimedStatement, known: &[Fault]) -> Option<Fault> {
-    let member = &night.members[replica];
+fn cut(incident: &LoggedIncident, replica: usize, moment: &TimedStatement, known: &[Fault]) -> Option<Fault> {
+    let member = &incident.members[replica];
     let at_ms = moment.at_ms;
     let is_silence = moment.said == LogStatement::MasterSilent;
-    let master = night.master_of(replica, at_ms - 1);
+    let master = incident.master_of(replica, at_ms - 1);
     // After a failover, a replica can go on replicating from the old master (W-X-5).
-    let upstream = member.master_address(at_ms - 1).and_then(|address| night.at_address(address));
+    let upstream = member.master_address(at_ms - 1).and_then(|address| incident.at_address(address));
     let concerned = [Some(replica), master, upstream];
     let mut later = member.between(at_ms, i64::MAX).iter().take_while(|later| {
         !later.said.changes_role() && !matches!(later.said, LogStatement::Starting | LogStatement::Refused)
     });
     let back_ms = later.find(|later| matches!(later.said, LogStatement::Synced(_)))?.at_ms;
-    if is_explained(night, &concerned, at_ms..back_ms, is_silence, known) {
+    if is_explained(incident, &concerned, at_ms..back_ms, is_silence, known) {
         return None;
     }
-    let name = master.map_or("its master", |master| night.members[master].name.as_str());
+    let name = master.map_or("its master", |master| incident.members[master].name.as_str());
     let lost = if is_silence { "timed out waiting for" } else { "lost the connection to" };
     let because =
         format!("it {lost} {name} at {}, and was in sync again at {}", clock(at_ms), clock(back_ms));
@@ -100,7 +100,7 @@ fn cut(night: &Night, replica: usize, moment: &TimedStatement, known: &[Fault]) 
         ..Fault::said(began_ms, FaultKind::ReplicationCut, replica, because)
     };
     let masters_lines = master.map_or(&[][..], |master| {
-        night.members[master].between(at_ms - REPLICATION_TIMEOUT_MS, at_ms + CHANGE_MS)
+        incident.members[master].between(at_ms - REPLICATION_TIMEOUT_MS, at_ms + CHANGE_MS)
     });
     match masters_lines.iter().rfind(|line| line.said.has_effect(Effect::DropsReplica)).map(|line| &line.said)
     {
@@ -108,7 +108,7 @@ fn cut(night: &Night, replica: usize, moment: &TimedStatement, known: &[Fault]) 
         _ if is_silence => fault.or.push("its master was frozen"),
         _ => fault.or.push("one of the two nodes closed the connection on purpose, as with CLIENT KILL"),
     }
-    if master.is_none_or(|master| night.members[master].is_poorly_known()) {
+    if master.is_none_or(|master| incident.members[master].is_poorly_known()) {
         fault.certainty = Certainty::Unsure;
         fault.or.push("its master restarted, or closed the link because of a full output buffer");
     }
@@ -117,7 +117,7 @@ fn cut(night: &Night, replica: usize, moment: &TimedStatement, known: &[Fault]) 
 
 /// Whether a known fault or a role change of one of these nodes explains why a link was down for this time.
 fn is_explained(
-    night: &Night,
+    incident: &LoggedIncident,
     concerned: &[Option<usize>],
     down_ms: Range<i64>,
     is_silence: bool,
@@ -134,16 +134,21 @@ fn is_explained(
             && (fault.at_ms - fault.within_ms - CHANGE_MS..=until_ms + CHANGE_MS).contains(&down_ms.start)
     };
     known.iter().any(explains)
-        || concerned.iter().flatten().any(|node| has_new_role(&night.members[*node], down_ms.start))
+        || concerned.iter().flatten().any(|node| has_new_role(&incident.members[*node], down_ms.start))
 }
 
 /// A replica without a log that its master lost for a moment. A process that keeps running reconnects with the same
 /// replication ID, and a new process usually does not.
-fn lost_replica(night: &Night, master: usize, lost: &TimedStatement, known: &[Fault]) -> Option<Fault> {
-    let member = &night.members[master];
+fn lost_replica(
+    incident: &LoggedIncident,
+    master: usize,
+    lost: &TimedStatement,
+    known: &[Fault],
+) -> Option<Fault> {
+    let member = &incident.members[master];
     let (address, back_ms) = member.reconnection(lost)?;
-    let replica = night.at_address(address).filter(|replica| night.members[*replica].log.is_none())?;
-    if is_explained(night, &[Some(master), Some(replica)], lost.at_ms..back_ms, false, known) {
+    let replica = incident.at_address(address).filter(|replica| incident.members[*replica].log.is_none())?;
+    if is_explained(incident, &[Some(master), Some(replica)], lost.at_ms..back_ms, false, known) {
         return None;
     }
     // A replica that has not finished a sync has no replication ID of this master yet, whether it restarted or not.
@@ -192,7 +197,7 @@ fn is_in_sync(said: &LogStatement, address: &str) -> bool {
 }
 
 /// When a master fell silent, and by how much that may be wrong.
-fn silence_began(replica: &NightMember, at_ms: i64) -> (i64, i64) {
+fn silence_began(replica: &IncidentMember, at_ms: i64) -> (i64, i64) {
     let recent = replica.between(at_ms - REPLICATION_TIMEOUT_MS, at_ms - 1);
     // The link was alive when it began.
     match recent
@@ -206,14 +211,14 @@ fn silence_began(replica: &NightMember, at_ms: i64) -> (i64, i64) {
 
 /// Nothing listens where a master without a log was. The refusal needs a second sign: a link that just broke, or a FAIL.
 fn dead_master<'a>(
-    night: &Night,
+    incident: &LoggedIncident,
     replica: usize,
     refusal: &TimedStatement,
     mut known: impl Iterator<Item = &'a Fault> + Clone,
 ) -> Option<Fault> {
-    let member = &night.members[replica];
+    let member = &incident.members[replica];
     let address = member.master_address(refusal.at_ms)?;
-    let master = night.at_address(address).filter(|master| night.members[*master].log.is_none())?;
+    let master = incident.at_address(address).filter(|master| incident.members[*master].log.is_none())?;
     let is_synced = |moment: &&TimedStatement| matches!(moment.said, LogStatement::Synced(_));
     let synced_ms = member
         .between(i64::MIN, refusal.at_ms)
@@ -229,7 +234,8 @@ fn dead_master<'a>(
         .iter()
         .rfind(|moment| moment.said == LogStatement::MasterLost && !has_new_role(member, moment.at_ms));
     let mut later = member.between(refusal.at_ms, i64::MAX).iter().take_while(|later| !is_synced(later));
-    let failed = later.find(|later| later.said.failed().is_some_and(|id| night.member(id) == Some(master)));
+    let failed =
+        later.find(|later| later.said.failed().is_some_and(|id| incident.member(id) == Some(master)));
     let mut because =
         vec![format!("it is the master of {}, and its port refused connections at {address}", member.name)];
     because.extend(
@@ -239,12 +245,12 @@ fn dead_master<'a>(
     // A node whose log ends at about this time, and whose address no log tells, may be the same.
     let may_be_it = |fault: &&Fault| {
         let has_no_address =
-            |node: &usize| night.members[*node].log.is_some() && !night.members[*node].has_address();
+            |node: &usize| incident.members[*node].log.is_some() && !incident.members[*node].has_address();
         fault.kind.ends_process()
             && fault.nodes.iter().any(has_no_address)
             && (fault.at_ms - refusal.at_ms).abs() < fault.within_ms + SAME_CUT_MS
     };
-    let double = known.find(may_be_it).filter(|_| night.members[master].ids.all.is_empty());
+    let double = if incident.members[master].ids.all.is_empty() { known.find(may_be_it) } else { None };
     let mut fault = (because.len() > 1).then(|| Fault {
         // Without the broken link, it may have been down for any time.
         within_ms: if lost.is_some() { 0 } else { REFUSED_MS },
@@ -254,13 +260,13 @@ fn dead_master<'a>(
         ..Fault::said(lost.unwrap_or(refusal).at_ms, FaultKind::Crash, master, String::new())
     })?;
     if let Some(double) = double {
-        fault.doubt(format!("it may be {}, whose address is in no log", list(night, &double.nodes)));
+        fault.doubt(format!("it may be {}, whose address is in no log", list(incident, &double.nodes)));
     }
     Some(fault)
 }
 
 /// Whether a node became master or replica, or got another master, at about this time.
-fn has_new_role(member: &NightMember, at_ms: i64) -> bool {
+fn has_new_role(member: &IncidentMember, at_ms: i64) -> bool {
     member.said_near(at_ms, CHANGE_MS, |said| {
         said.changes_role()
             || matches!(

@@ -4,9 +4,9 @@ use rcsim_protocol::SharedSort;
 use rcsim_report::table::{Align, table};
 
 use crate::fault::{Certainty, Fault, FaultKind};
-use crate::inference::NightExplanation;
+use crate::incident::LoggedIncident;
+use crate::inference::IncidentExplanation;
 use crate::losses::LoggedLoss;
-use crate::night::Night;
 use crate::reading::time::{clock, day, written};
 use crate::stated::StatedEvent;
 
@@ -23,22 +23,22 @@ const BELOW: &str = "                ";
 type Entry = (i64, String);
 
 /// The answer, with a line feed after every line. `assumed` is what the scenario had to assume.
-pub fn report(night: &Night, explanation: &NightExplanation, assumed: &[String]) -> String {
-    let mut text = head(night, explanation);
+pub fn report(incident: &LoggedIncident, explanation: &IncidentExplanation, assumed: &[String]) -> String {
+    let mut text = head(incident, explanation);
     // That a node did not answer is stated by its FAIL, and the cause is an open question.
     let faults = explanation.faults.iter().filter(|fault| fault.kind != FaultKind::Unreachable);
     let (said, inferred): (Vec<&Fault>, Vec<&Fault>) =
         faults.partition(|fault| fault.certainty == Certainty::Said);
     let of_faults =
-        |faults: &[&Fault]| -> Vec<Entry> { faults.iter().map(|fault| of_fault(night, fault)).collect() };
+        |faults: &[&Fault]| -> Vec<Entry> { faults.iter().map(|fault| of_fault(incident, fault)).collect() };
     let mut stated = of_faults(&said);
-    stated.extend(explanation.events.iter().map(|event| of_event(night, event)));
+    stated.extend(explanation.events.iter().map(|event| of_event(incident, event)));
     stated.shared_sort_by_key(|(at_ms, _)| *at_ms);
-    text += &part(night, "what the logs state", &stated);
-    text += &part(night, "what rcsim infers from them", &of_faults(&inferred));
+    text += &part(incident, "what the logs state", &stated);
+    text += &part(incident, "what rcsim infers from them", &of_faults(&inferred));
     let losses: Vec<Entry> = explanation.losses.iter().map(of_loss).collect();
-    text += &part(night, "data that may be lost", &losses);
-    let has_unknown = night
+    text += &part(incident, "data that may be lost", &losses);
+    let has_unknown = incident
         .members
         .iter()
         .flat_map(|member| &member.log)
@@ -57,27 +57,28 @@ pub fn report(night: &Night, explanation: &NightExplanation, assumed: &[String])
     text
 }
 
-fn head(night: &Night, explanation: &NightExplanation) -> String {
-    let (first_ms, last_ms) = night.span_ms();
+fn head(incident: &LoggedIncident, explanation: &IncidentExplanation) -> String {
+    let (first_ms, last_ms) = incident.span_ms();
     let timeout = match explanation.is_timeout_known {
         true if explanation.is_timeout_given => format!(", node timeout {}ms", explanation.timeout_ms),
         true => format!(", node timeout perhaps {}ms", explanation.timeout_ms),
         false => String::new(),
     };
-    let logs = night.members.iter().filter(|member| member.log.is_some()).count();
-    let may_be_fewer = night.members.iter().flat_map(|member| &member.log).any(|log| !log.may_be.is_empty());
+    let logs = incident.members.iter().filter(|member| member.log.is_some()).count();
+    let may_be_fewer =
+        incident.members.iter().flat_map(|member| &member.log).any(|log| !log.may_be.is_empty());
     let count = if may_be_fewer { format!("at most {logs}") } else { logs.to_string() };
     let mut text = format!(
         "{}, {}{timeout}, from {} to {}\n",
         if logs == 1 { "the log of 1 node".to_owned() } else { format!("the logs of {count} nodes") },
-        night.version().unwrap_or("version unknown"),
+        incident.version().unwrap_or("version unknown"),
         written(first_ms),
         written(last_ms)
     );
-    let strangers = night.members.len() - logs;
-    let listed = if strangers > MOST_STRANGERS { logs } else { night.members.len() };
+    let strangers = incident.members.len() - logs;
+    let listed = if strangers > MOST_STRANGERS { logs } else { incident.members.len() };
     let at_ms = explanation.first_trouble_ms().map_or(i64::MAX, |at_ms| at_ms - 1);
-    let rows: Vec<Vec<String>> = (0..listed).map(|index| node(night, index, at_ms)).collect();
+    let rows: Vec<Vec<String>> = (0..listed).map(|index| node(incident, index, at_ms)).collect();
     text.extend(table(&rows, &[Align::Left; 4]).iter().map(|line| format!("  {line}\n")));
     if strangers > MOST_STRANGERS {
         text += &format!("  and {strangers} more nodes that these logs mention\n");
@@ -86,16 +87,16 @@ fn head(night: &Night, explanation: &NightExplanation) -> String {
 }
 
 /// The row of a node, with its role at a time and at the end.
-fn node(night: &Night, index: usize, at_ms: i64) -> Vec<String> {
-    let member = &night.members[index];
-    let first = night.is_master(index, at_ms);
-    let last = night.is_master(index, i64::MAX);
-    let is_guessed = night.is_role_guessed(index);
-    let mut role = match (first, night.master_of(index, at_ms)) {
-        (Some(false), Some(master)) if !is_guessed && night.is_master_guessed(index, at_ms) => {
-            format!("replica, perhaps of {}", night.members[master].name)
+fn node(incident: &LoggedIncident, index: usize, at_ms: i64) -> Vec<String> {
+    let member = &incident.members[index];
+    let first = incident.is_master(index, at_ms);
+    let last = incident.is_master(index, i64::MAX);
+    let is_guessed = incident.is_role_guessed(index);
+    let mut role = match (first, incident.master_of(index, at_ms)) {
+        (Some(false), Some(master)) if !is_guessed && incident.is_master_guessed(index, at_ms) => {
+            format!("replica, perhaps of {}", incident.members[master].name)
         }
-        (Some(false), Some(master)) => format!("replica of {}", night.members[master].name),
+        (Some(false), Some(master)) => format!("replica of {}", incident.members[master].name),
         (Some(false), None) => "replica".to_owned(),
         (Some(true), _) => "master".to_owned(),
         (None, _) => "role unknown".to_owned(),
@@ -124,11 +125,11 @@ fn node(night: &Night, index: usize, at_ms: i64) -> Vec<String> {
 }
 
 /// Entries under a title, with a line for each day if the logs have several.
-fn part(night: &Night, title: &str, entries: &[Entry]) -> String {
+fn part(incident: &LoggedIncident, title: &str, entries: &[Entry]) -> String {
     if entries.is_empty() {
         return String::new();
     }
-    let (first_ms, last_ms) = night.span_ms();
+    let (first_ms, last_ms) = incident.span_ms();
     let mut today = if day(first_ms) == day(last_ms) { day(first_ms) } else { String::new() };
     let mut text = format!("\n{title}\n");
     let hidden = SHOWN..entries.len().saturating_sub(SHOWN);
@@ -154,8 +155,8 @@ fn later(at_ms: i64, later_ms: i64) -> String {
     if day(at_ms) == day(later_ms) { clock(later_ms) } else { written(later_ms) }
 }
 
-fn of_event(night: &Night, event: &StatedEvent) -> Entry {
-    let mut text = event.text(night);
+fn of_event(incident: &LoggedIncident, event: &StatedEvent) -> Entry {
+    let mut text = event.text(incident);
     if event.count > 1 {
         text += &format!(" ({} times, last at {})", event.count, later(event.at_ms, event.last_ms));
     } else if event.nodes.len() > 1 && event.last_ms > event.at_ms {
@@ -174,7 +175,7 @@ fn of_loss(loss: &LoggedLoss) -> Entry {
     (loss.at_ms, text)
 }
 
-fn of_fault(night: &Night, fault: &Fault) -> Entry {
+fn of_fault(incident: &LoggedIncident, fault: &Fault) -> Entry {
     let until = match fault.until_ms {
         Some(until_ms) if until_ms > fault.at_ms => format!(", until {}", later(fault.at_ms, until_ms)),
         None if fault.kind.is_lasting() => "; no recovery is logged".to_owned(),
@@ -187,7 +188,7 @@ fn of_fault(night: &Night, fault: &Fault) -> Entry {
             format!(" ({}; the time may be off by {}.{}s)", certainty.word(), ms / 1000, ms % 1000 / 100)
         }
     };
-    let mut text = format!("{}{until}{doubt}\n", fault.text(night));
+    let mut text = format!("{}{until}{doubt}\n", fault.text(incident));
     text.extend(fault.because.iter().map(|because| format!("{BELOW}evidence: {because}\n")));
     if !fault.or.is_empty() {
         text += &format!("{BELOW}also possible: {}\n", fault.or.join("; or "));

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rcsim_protocol::Gather;
 
-use crate::night::Night;
+use crate::incident::LoggedIncident;
 use crate::reading::said::LogStatement;
 
 /// Lines of one turn of the event loop are this close.
@@ -14,8 +14,8 @@ const ELECTION_MS: i64 = 10_000;
 
 /// The nodes that must have owned slots: their FAIL took the cluster down at once, or was cleared only after a delay
 /// (FD-14).
-pub(crate) fn masters_with_slots(night: &Night) -> BTreeSet<usize> {
-    let logs = || night.members.iter().map(|member| member.moments());
+pub(crate) fn masters_with_slots(incident: &LoggedIncident) -> BTreeSet<usize> {
+    let logs = || incident.members.iter().map(|member| member.moments());
     let needed = logs()
         .flat_map(|moments| moments.windows(2))
         .filter(|pair| {
@@ -27,13 +27,13 @@ pub(crate) fn masters_with_slots(night: &Night) -> BTreeSet<usize> {
         _ => None,
     });
     let ids: BTreeSet<_> = needed.chain(delayed).gather();
-    ids.into_iter().filter_map(|id| night.member(id)).gather()
+    ids.into_iter().filter_map(|id| incident.member(id)).gather()
 }
 
 /// For each candidate, the node that its first voter had marked FAIL last: probably its master.
-pub(crate) fn replaced_masters(night: &Night) -> BTreeMap<usize, usize> {
+pub(crate) fn replaced_masters(incident: &LoggedIncident) -> BTreeMap<usize, usize> {
     let mut masters = BTreeMap::new();
-    for member in &night.members {
+    for member in &incident.members {
         let mut failed = None;
         for moment in member.moments() {
             failed = moment.said.failed().map(|id| (moment.at_ms, id)).or(failed);
@@ -47,6 +47,6 @@ pub(crate) fn replaced_masters(night: &Night) -> BTreeMap<usize, usize> {
     }
     masters
         .into_iter()
-        .filter_map(|(candidate, master)| night.member(candidate).zip(night.member(master)))
+        .filter_map(|(candidate, master)| incident.member(candidate).zip(incident.member(master)))
         .gather()
 }

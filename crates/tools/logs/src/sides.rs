@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use rcsim_protocol::SharedSort;
 
 use crate::fault::{Fault, is_dead};
-use crate::night::Night;
+use crate::incident::LoggedIncident;
 use crate::partition::LostMajority;
 use crate::reading::said::LogStatement;
 
@@ -27,17 +27,22 @@ struct SideEvidence {
 }
 
 /// Divides the nodes of a cluster by what each of them missed.
-pub(crate) fn sides(night: &Night, losses: &[LostMajority], known: &[Fault], timeout_ms: i64) -> Sides {
+pub(crate) fn sides(
+    incident: &LoggedIncident,
+    losses: &[LostMajority],
+    known: &[Fault],
+    timeout_ms: i64,
+) -> Sides {
     let since_ms = losses[0].since_ms;
     let lost: Vec<usize> = losses.iter().map(|loss| loss.node).collect();
     let is_dead = |node: usize| is_dead(known, node, since_ms);
-    let is_master = |node: &usize| night.is_master(*node, since_ms) == Some(true);
+    let is_master = |node: &usize| incident.is_master(*node, since_ms) == Some(true);
     let mut main: Vec<usize> =
-        (0..night.members.len()).filter(|node| !lost.contains(node) && !is_dead(*node)).collect();
+        (0..incident.members.len()).filter(|node| !lost.contains(node) && !is_dead(*node)).collect();
     let masters = lost.iter().chain(&main).filter(|node| is_master(node)).count();
-    let has_majority = has_unseen_majority(night, losses, &main, timeout_ms);
+    let has_majority = has_unseen_majority(incident, losses, &main, timeout_ms);
     let most_masters = if has_majority { masters } else { masters / 2 };
-    let SideEvidence { apart, together } = evidence(night, losses, timeout_ms);
+    let SideEvidence { apart, together } = evidence(incident, losses, timeout_ms);
     let is_apart = |one: usize, other: usize| apart.contains(&(one, other)) || apart.contains(&(other, one));
 
     let mut order = lost.clone();
@@ -50,8 +55,8 @@ pub(crate) fn sides(night: &Night, losses: &[LostMajority], known: &[Fault], tim
             let is_near =
                 |other: &usize| together.contains(&(node, *other)) || together.contains(&(*other, node));
             let is_family = |other: &usize| {
-                night.master_of(node, since_ms) == Some(*other) && !is_master(&node)
-                    || night.master_of(*other, since_ms) == Some(node) && !is_master(other)
+                incident.master_of(node, since_ms) == Some(*other) && !is_master(&node)
+                    || incident.master_of(*other, since_ms) == Some(node) && !is_master(other)
             };
             match side {
                 _ if side.iter().any(is_near) => 2,
@@ -78,7 +83,7 @@ pub(crate) fn sides(night: &Night, losses: &[LostMajority], known: &[Fault], tim
     // Replicas that wrote nothing, while no master is left on the main side, were with their masters.
     if !has_majority && !main.iter().any(is_master) {
         for node in std::mem::take(&mut main) {
-            let master = night.master_of(node, since_ms);
+            let master = incident.master_of(node, since_ms);
             let side = sides.iter().position(|side| master.is_some_and(|master| side.contains(&master)));
             sides[side.unwrap_or(0)].push(node);
             is_open = true;
@@ -90,19 +95,25 @@ pub(crate) fn sides(night: &Night, losses: &[LostMajority], known: &[Fault], tim
 }
 
 /// Whether masters without a log formed a majority on the main side: only a majority marks a cut-off node as FAIL.
-fn has_unseen_majority(night: &Night, losses: &[LostMajority], main: &[usize], timeout_ms: i64) -> bool {
+fn has_unseen_majority(
+    incident: &LoggedIncident,
+    losses: &[LostMajority],
+    main: &[usize],
+    timeout_ms: i64,
+) -> bool {
     let since_ms = losses[0].since_ms;
     let over_ms = losses.iter().filter_map(|loss| loss.until_ms).min().unwrap_or(i64::MAX);
-    let moments = main.iter().flat_map(|node| night.members[*node].between(since_ms - timeout_ms, over_ms));
-    let mut failed = moments.filter_map(|moment| night.member(moment.said.failed()?));
-    let roles = (0..night.members.len()).map(|node| night.is_master(node, since_ms));
+    let moments =
+        main.iter().flat_map(|node| incident.members[*node].between(since_ms - timeout_ms, over_ms));
+    let mut failed = moments.filter_map(|moment| incident.member(moment.said.failed()?));
+    let roles = (0..incident.members.len()).map(|node| incident.is_master(node, since_ms));
     // A majority against one master takes two others.
     let lacks_masters =
         roles.clone().any(|role| role.is_none()) || roles.filter(|role| *role == Some(true)).count() < 3;
     lacks_masters && failed.any(|node| losses.iter().any(|loss| loss.node == node))
 }
 
-fn evidence(night: &Night, losses: &[LostMajority], timeout_ms: i64) -> SideEvidence {
+fn evidence(incident: &LoggedIncident, losses: &[LostMajority], timeout_ms: i64) -> SideEvidence {
     let from_ms = losses[0].since_ms - timeout_ms / 2;
     let ends = losses.iter().filter_map(|loss| loss.until_ms);
     // After a partition, nodes receive the failure reports of others and mark the nodes that they could not reach.
@@ -110,15 +121,15 @@ fn evidence(night: &Night, losses: &[LostMajority], timeout_ms: i64) -> SideEvid
     let over_ms = ends.min().unwrap_or(i64::MAX);
     let mut apart = BTreeSet::new();
     let mut together = BTreeSet::new();
-    for (index, member) in night.members.iter().enumerate() {
+    for (index, member) in incident.members.iter().enumerate() {
         let mut suspected = BTreeSet::new();
         for moment in member.moments().iter().filter(|moment| (from_ms..=to_ms).contains(&moment.at_ms)) {
             let (by, subject) = match moment.said {
                 LogStatement::Pfail(subject) | LogStatement::Fail(subject) => {
-                    (Some(index), night.member(subject))
+                    (Some(index), incident.member(subject))
                 }
                 LogStatement::FailReceived(by, subject) | LogStatement::Reported(by, subject) => {
-                    (night.member(by), night.member(subject))
+                    (incident.member(by), incident.member(subject))
                 }
                 _ => continue,
             };

@@ -1,7 +1,7 @@
 //! Nodes that were missed although their processes lived, and that did not notice it: they stood still.
 
 use crate::fault::{Certainty, Fault, FaultKind};
-use crate::night::{Night, NightMember};
+use crate::incident::{IncidentMember, LoggedIncident};
 use crate::outage::NodeOutage;
 use crate::partition::{self, RETURN_MS};
 use crate::process::{REJECTED, closed_connections, is_refused};
@@ -9,7 +9,12 @@ use crate::reading::said::LogStatement;
 use crate::reading::time::clock;
 
 /// The faults behind outages that neither an end of a process nor a partition explains.
-pub(crate) fn faults(night: &Night, outages: &[NodeOutage], known: &[Fault], timeout_ms: i64) -> Vec<Fault> {
+pub(crate) fn faults(
+    incident: &LoggedIncident,
+    outages: &[NodeOutage],
+    known: &[Fault],
+    timeout_ms: i64,
+) -> Vec<Fault> {
     let is_explained = |outage: &&NodeOutage| {
         let is_still = |fault: &Fault| {
             fault.kind == FaultKind::Pause
@@ -20,11 +25,11 @@ pub(crate) fn faults(night: &Night, outages: &[NodeOutage], known: &[Fault], tim
             || known.iter().any(|fault| is_still(fault) || partition::explains(fault, outage, timeout_ms))
     };
     let open = outages.iter().filter(|outage| !is_explained(outage));
-    let mut faults: Vec<Fault> = open.map(|outage| of_outage(night, outage, known, timeout_ms)).collect();
-    for (node, member) in night.members.iter().enumerate() {
+    let mut faults: Vec<Fault> = open.map(|outage| of_outage(incident, outage, known, timeout_ms)).collect();
+    for (node, member) in incident.members.iter().enumerate() {
         let demotions =
             member.moments().iter().filter(|moment| matches!(moment.said, LogStatement::Reconfigured(_)));
-        for fault in demotions.filter_map(|moment| of_demotion(night, node, moment.at_ms, timeout_ms)) {
+        for fault in demotions.filter_map(|moment| of_demotion(incident, node, moment.at_ms, timeout_ms)) {
             let is_known = known.iter().chain(&faults).any(|other| {
                 other.nodes.contains(&node)
                     && other.at_ms <= fault.at_ms + 4 * timeout_ms
@@ -39,8 +44,8 @@ pub(crate) fn faults(night: &Night, outages: &[NodeOutage], known: &[Fault], tim
 }
 
 /// A master that finds the cluster down, and then itself replaced, although it saw no node fail and no operator asked.
-fn of_demotion(night: &Night, node: usize, at_ms: i64, timeout_ms: i64) -> Option<Fault> {
-    let member = &night.members[node];
+fn of_demotion(incident: &LoggedIncident, node: usize, at_ms: i64, timeout_ms: i64) -> Option<Fault> {
+    let member = &incident.members[node];
     let before = member.between(at_ms - 2 * timeout_ms, at_ms);
     let has_other_cause = before.iter().any(|moment| {
         moment.said.failed().is_some()
@@ -54,7 +59,7 @@ fn of_demotion(night: &Night, node: usize, at_ms: i64, timeout_ms: i64) -> Optio
     );
     let began_ms =
         (down_ms - timeout_ms * 2).max(member.last_line_before(down_ms - RETURN_MS).unwrap_or(i64::MIN));
-    (!has_other_cause && night.is_master(node, down_ms - 1) == Some(true)).then(|| Fault {
+    (!has_other_cause && incident.is_master(node, down_ms - 1) == Some(true)).then(|| Fault {
         within_ms: timeout_ms / 2,
         until_ms: Some(down_ms),
         certainty: Certainty::Unsure,
@@ -63,9 +68,9 @@ fn of_demotion(night: &Night, node: usize, at_ms: i64, timeout_ms: i64) -> Optio
     })
 }
 
-fn of_outage(night: &Night, outage: &NodeOutage, known: &[Fault], timeout_ms: i64) -> Fault {
+fn of_outage(incident: &LoggedIncident, outage: &NodeOutage, known: &[Fault], timeout_ms: i64) -> Fault {
     let node = outage.subject;
-    let member = &night.members[node];
+    let member = &incident.members[node];
     let guess_ms = outage.began_ms(timeout_ms);
     let missed = format!("it was marked FAIL at {}", clock(outage.failed_ms));
     let fault = |kind, certainty, or: &[&'static str]| Fault {
@@ -81,7 +86,7 @@ fn of_outage(night: &Night, outage: &NodeOutage, known: &[Fault], timeout_ms: i6
         or: or.to_vec(),
     };
     if member.log.is_none() {
-        return without_log(night, outage, guess_ms, fault);
+        return without_log(incident, outage, guess_ms, fault);
     }
     let back_ms = outage.cleared_ms.unwrap_or(i64::MAX);
     let mut fault =
@@ -124,14 +129,14 @@ fn of_outage(night: &Night, outage: &NodeOutage, known: &[Fault], timeout_ms: i6
             fault.or.push("its log ends before the cause");
         }
         None => {
-            guess_death(&mut fault, night, outage, known, timeout_ms);
+            guess_death(&mut fault, incident, outage, known, timeout_ms);
         }
     }
     fault
 }
 
 /// When the first slow script that a node has logged in this period began, and when it was logged.
-fn slow_script(member: &NightMember, from_ms: i64, until_ms: i64) -> Option<(i64, i64)> {
+fn slow_script(member: &IncidentMember, from_ms: i64, until_ms: i64) -> Option<(i64, i64)> {
     member.moments().iter().find_map(|moment| match moment.said {
         LogStatement::SlowScript(for_ms) if (from_ms..=until_ms).contains(&moment.at_ms) => {
             Some((moment.at_ms - for_ms, moment.at_ms))
@@ -143,7 +148,7 @@ fn slow_script(member: &NightMember, from_ms: i64, until_ms: i64) -> Option<(i64
 /// Marks a pause as unsure if the network could have caused the same lines.
 fn consider_network(
     fault: &mut Fault,
-    member: &NightMember,
+    member: &IncidentMember,
     outage: &NodeOutage,
     known: &[Fault],
     timeout_ms: i64,
@@ -174,20 +179,26 @@ fn consider_network(
 }
 
 /// Turns the pause of a node that never returned into a crash or a loss of power, whichever fits the other logs better.
-fn guess_death(fault: &mut Fault, night: &Night, outage: &NodeOutage, known: &[Fault], timeout_ms: i64) {
+fn guess_death(
+    fault: &mut Fault,
+    incident: &LoggedIncident,
+    outage: &NodeOutage,
+    known: &[Fault],
+    timeout_ms: i64,
+) {
     let node = outage.subject;
     let guess_ms = outage.began_ms(timeout_ms);
     fault.certainty = Certainty::Unsure;
     fault.because.push("it logged nothing from then on".to_owned());
-    let has_partner = (0..night.members.len()).any(|other| {
+    let has_partner = (0..incident.members.len()).any(|other| {
         let died = known.iter().any(|fault| {
             fault.kind.ends_process()
                 && fault.nodes.contains(&other)
                 && (fault.at_ms - guess_ms).abs() < timeout_ms
         });
-        night.members[other].log.as_ref().is_some_and(|log| log.last_ms() > outage.failed_ms)
+        incident.members[other].log.as_ref().is_some_and(|log| log.last_ms() > outage.failed_ms)
             && !died
-            && night.are_partners(node, other, guess_ms)
+            && incident.are_partners(node, other, guess_ms)
     });
     (fault.kind, fault.or) = match has_partner {
         true => (FaultKind::PowerOff, vec!["its process is frozen", "the network cut the node off"]),
@@ -199,7 +210,7 @@ fn guess_death(fault: &mut Fault, night: &Night, outage: &NodeOutage, known: &[F
 }
 
 /// Whether a node's log shows from a time on that it heard from other nodes.
-fn has_contact(member: &NightMember, from_ms: i64) -> bool {
+fn has_contact(member: &IncidentMember, from_ms: i64) -> bool {
     member.between(from_ms, i64::MAX).iter().any(|moment| {
         matches!(
             moment.said,
@@ -215,18 +226,18 @@ fn has_contact(member: &NightMember, from_ms: i64) -> bool {
 
 /// Without its log only the connections of others tell whether a process was gone.
 fn without_log(
-    night: &Night,
+    incident: &LoggedIncident,
     outage: &NodeOutage,
     guess_ms: i64,
     fault: impl Fn(FaultKind, Certainty, &[&'static str]) -> Fault,
 ) -> Fault {
     let node = outage.subject;
     let earliest_ms = guess_ms - (outage.failed_ms - guess_ms);
-    if let Some((at_ms, why)) = closed_connections(night, node, earliest_ms, outage.failed_ms) {
+    if let Some((at_ms, why)) = closed_connections(incident, node, earliest_ms, outage.failed_ms) {
         let mut fault = fault(FaultKind::Crash, Certainty::Unsure, &["only its connections were cut"]);
         (fault.at_ms, fault.within_ms) = (at_ms, 0);
         fault.because.push(why);
-        if is_refused(night, node, at_ms) {
+        if is_refused(incident, node, at_ms) {
             fault.because.push("then its port refused connections".to_owned());
             (fault.certainty, fault.or) = (Certainty::Likely, vec![REJECTED]);
         }

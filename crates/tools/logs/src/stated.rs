@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use rcsim_protocol::SharedSort;
 
-use crate::fault::{Fault, FaultKind, Outcome, list};
+use crate::fault::{FailoverOutcome, Fault, FaultKind, list};
+use crate::incident::{IncidentMember, LoggedIncident};
 use crate::losses::keys_of_sync;
-use crate::night::{Night, NightMember};
 use crate::reading::id::LoggedId;
 use crate::reading::log::TimedStatement;
 use crate::reading::notice::{Effect, Notice};
@@ -39,7 +39,7 @@ pub struct StatedEvent {
     pub last_ms: i64,
     /// The number of occurrences.
     pub count: u64,
-    /// The nodes whose logs state it, as indexes of [`Night::members`].
+    /// The nodes whose logs state it, as indexes of [`LoggedIncident::members`].
     pub nodes: Vec<usize>,
     /// Whether it shows that something went wrong.
     pub is_trouble: bool,
@@ -63,11 +63,16 @@ enum Joining {
 
 impl StatedEvent {
     /// The sentence, without its time.
-    pub fn text(&self, night: &Night) -> String {
+    pub fn text(&self, incident: &LoggedIncident) -> String {
         match self.nodes.len() {
-            ..=3 => format!("{} {}", list(night, &self.nodes), self.predicate),
+            ..=3 => format!("{} {}", list(incident, &self.nodes), self.predicate),
             count => {
-                format!("{} and {} other nodes {}", list(night, &self.nodes[..1]), count - 1, self.predicate)
+                format!(
+                    "{} and {} other nodes {}",
+                    list(incident, &self.nodes[..1]),
+                    count - 1,
+                    self.predicate
+                )
             }
         }
     }
@@ -82,11 +87,11 @@ impl StatedEvent {
 }
 
 /// All stated events, in order, without those that these faults already tell.
-pub(crate) fn events(night: &Night, faults: &[Fault]) -> Vec<StatedEvent> {
+pub(crate) fn events(incident: &LoggedIncident, faults: &[Fault]) -> Vec<StatedEvent> {
     let mut all = Vec::new();
-    for (node, member) in night.members.iter().enumerate() {
+    for (node, member) in incident.members.iter().enumerate() {
         for index in 0..member.moments().len() {
-            let line = Line { night, faults, node, member, index, moment: &member.moments()[index] };
+            let line = Line { incident, faults, node, member, index, moment: &member.moments()[index] };
             all.extend(
                 line.of_process()
                     .or_else(|| line.of_cluster())
@@ -99,7 +104,7 @@ pub(crate) fn events(night: &Night, faults: &[Fault]) -> Vec<StatedEvent> {
     let mut events: Vec<StatedEvent> = Vec::new();
     let mut latest: BTreeMap<(String, Option<usize>), usize> = BTreeMap::new();
     // The index of each node's last event. Joining must not move a later event of the node in front of it.
-    let mut last_of_node = vec![0; night.members.len()];
+    let mut last_of_node = vec![0; incident.members.len()];
     for event in all {
         let node = event.nodes[0];
         let key = (event.predicate.clone(), (event.joins != Joining::Nodes).then_some(node));
@@ -128,10 +133,10 @@ pub(crate) fn events(night: &Night, faults: &[Fault]) -> Vec<StatedEvent> {
 
 /// One statement with its surroundings.
 struct Line<'a> {
-    night: &'a Night,
+    incident: &'a LoggedIncident,
     faults: &'a [Fault],
     node: usize,
-    member: &'a NightMember,
+    member: &'a IncidentMember,
     index: usize,
     moment: &'a TimedStatement,
 }
@@ -239,7 +244,7 @@ impl Line<'_> {
         {
             return None;
         }
-        let about = self.night.name_of(notice.about.unwrap_or(LoggedId::UNKNOWN));
+        let about = self.incident.name_of(notice.about.unwrap_or(LoggedId::UNKNOWN));
         let predicate = notice.sentence.replace("{node}", &about).replace("{master}", &self.at_master());
         let event = StatedEvent {
             is_trouble: !matches!(kind.effect, Effect::Routine | Effect::ChangesRole | Effect::Standalone),
@@ -269,7 +274,7 @@ impl Line<'_> {
     }
 
     fn of_cluster(&self) -> Option<StatedEvent> {
-        let name = |id: &LoggedId| self.night.name_of(*id);
+        let name = |id: &LoggedId| self.incident.name_of(*id);
         let is_failed_soon = |id: &LoggedId| self.is_near(SETTLING_MS, |said| said.failed() == Some(*id));
         let event = match &self.moment.said {
             LogStatement::Fail(id) | LogStatement::FailReceived(_, id) => {
@@ -325,8 +330,8 @@ impl Line<'_> {
     }
 
     fn of_failover(&self) -> Option<StatedEvent> {
-        let name = |id: &LoggedId| self.night.name_of(*id);
-        let is_manual = |outcome: Outcome| {
+        let name = |id: &LoggedId| self.incident.name_of(*id);
+        let is_manual = |outcome: FailoverOutcome| {
             self.is_told(
                 RESULT_MS,
                 |fault| matches!(fault.kind, FaultKind::Failover(_, other) if other == outcome),
@@ -371,7 +376,7 @@ impl Line<'_> {
                     )
                     .trouble()
             },
-            LogStatement::FailoverTimedOut if !is_manual(Outcome::TimedOut) => self
+            LogStatement::FailoverTimedOut if !is_manual(FailoverOutcome::TimedOut) => self
                 .event("manual-failover-timed-out", "gave up a manual failover, which had timed out")
                 .trouble(),
             _ => return None,

@@ -5,7 +5,7 @@ mod attempts;
 use litemap::LiteMap;
 
 use crate::fault::{Certainty, Fault, FaultKind};
-use crate::night::Night;
+use crate::incident::LoggedIncident;
 use crate::reading::notice::SyncCause;
 use crate::reading::said::LogStatement;
 use crate::reading::time::clock;
@@ -73,22 +73,22 @@ impl FoundLoop {
 }
 
 /// The loops that no known fault explains.
-pub(crate) fn loops(night: &Night, known: &[Fault]) -> Vec<FoundLoop> {
-    let members = || night.members.iter().enumerate();
+pub(crate) fn loops(incident: &LoggedIncident, known: &[Fault]) -> Vec<FoundLoop> {
+    let members = || incident.members.iter().enumerate();
     let of_replicas: Vec<_> = members().map(|(node, member)| (node, Attempts::of_replica(member))).collect();
     let of_masters: Vec<_> = members().map(|(node, member)| (node, Attempts::of_master(member))).collect();
     let mut loops: Vec<Vec<View<'_>>> = Vec::new();
     for (node, attempts) in &of_replicas {
-        let views = attempts.series().filter_map(|series| View::of(night, known, *node, None, series));
+        let views = attempts.series().filter_map(|series| View::of(incident, known, *node, None, series));
         loops.extend(views.map(|view| vec![view]));
     }
     let own = loops.len();
     for (node, replicas) in &of_masters {
         for (address, attempts) in replicas {
             for view in
-                attempts.series().filter_map(|series| View::of(night, known, *node, Some(address), series))
+                attempts.series().filter_map(|series| View::of(incident, known, *node, Some(address), series))
             {
-                let mut same = (0..own).filter(|index| view.is_other_end_of(night, &loops[*index][0]));
+                let mut same = (0..own).filter(|index| view.is_other_end_of(incident, &loops[*index][0]));
                 match (same.next(), same.next()) {
                     (Some(index), None) => loops[index].push(view),
                     _ => loops.push(vec![view]),
@@ -96,7 +96,7 @@ pub(crate) fn loops(night: &Night, known: &[Fault]) -> Vec<FoundLoop> {
             }
         }
     }
-    loops.iter().filter_map(|views| found_loop(night, views)).collect()
+    loops.iter().filter_map(|views| found_loop(incident, views)).collect()
 }
 
 /// The attempts in one log that came to nothing.
@@ -112,7 +112,7 @@ struct View<'a> {
 
 impl<'a> View<'a> {
     fn of(
-        night: &Night,
+        incident: &LoggedIncident,
         known: &[Fault],
         writer: usize,
         address: Option<&'a str>,
@@ -122,8 +122,10 @@ impl<'a> View<'a> {
             let attempt = &series[*index];
             let next = series.get(index + 1);
             is_wasted(attempt, next) && {
-                let other_end = address
-                    .map_or_else(|| night.master_of(writer, attempt.began_ms), |it| night.at_address(it));
+                let other_end = address.map_or_else(
+                    || incident.master_of(writer, attempt.began_ms),
+                    |it| incident.at_address(it),
+                );
                 let mut own = known.iter().filter(|fault| {
                     fault.nodes.iter().any(|node| [Some(writer), other_end].contains(&Some(*node)))
                 });
@@ -138,7 +140,10 @@ impl<'a> View<'a> {
     /// When the loop began. A first sync whose link was of use is not yet part of it.
     fn first_ms(&self) -> i64 {
         let first = self.wasted[0];
-        first.broke_ms.filter(|_| has_held(first)).unwrap_or(first.began_ms)
+        match first.broke_ms {
+            Some(broke_ms) if has_held(first) => broke_ms,
+            _ => first.began_ms,
+        }
     }
 
     /// The time of the last failure.
@@ -152,10 +157,13 @@ impl<'a> View<'a> {
     }
 
     /// The first later sync whose link stayed up for longer than any in the loop, as far as the logs go.
-    fn recovery_ms(&self, night: &Night) -> Option<i64> {
-        let member = &night.members[self.writer];
-        let end_ms =
-            member.log.as_ref().filter(|log| log.is_excerpt()).map_or(night.span_ms().1, |log| log.last_ms());
+    fn recovery_ms(&self, incident: &LoggedIncident) -> Option<i64> {
+        let member = &incident.members[self.writer];
+        let end_ms = member
+            .log
+            .as_ref()
+            .filter(|log| log.is_excerpt())
+            .map_or(incident.span_ms().1, |log| log.last_ms());
         let longest_ms = self.wasted.iter().filter_map(|attempt| attempt.held_ms()).max();
         self.later.iter().find_map(|attempt| {
             let done_ms = attempt.done_ms?;
@@ -166,19 +174,19 @@ impl<'a> View<'a> {
     }
 
     /// Whether this view of a master and that of a replica are of the same loop.
-    fn is_other_end_of(&self, night: &Night, replica: &View<'_>) -> bool {
+    fn is_other_end_of(&self, incident: &LoggedIncident, replica: &View<'_>) -> bool {
         let has_asked = |attempt: &&Attempt<'_>| {
-            night.members[replica.writer]
+            incident.members[replica.writer]
                 .said_near(attempt.began_ms, NEAR_MS, |said| *said == LogStatement::AsksForStream)
         };
-        let logged = self.replica(night).filter(|node| night.members[*node].log.is_some());
+        let logged = self.replica(incident).filter(|node| incident.members[*node].log.is_some());
         self.writer != replica.writer
             && self.wasted[0].began_ms <= replica.last_ms() + NEAR_MS
             && replica.wasted[0].began_ms <= self.last_ms() + NEAR_MS
             && match logged {
                 Some(node) => node == replica.writer,
                 None => {
-                    night
+                    incident
                         .master_of(replica.writer, replica.first_ms())
                         .is_none_or(|master| master == self.writer)
                         && self.wasted.iter().any(has_asked)
@@ -186,8 +194,8 @@ impl<'a> View<'a> {
             }
     }
 
-    fn replica(&self, night: &Night) -> Option<usize> {
-        self.address.map_or(Some(self.writer), |address| night.at_address(address))
+    fn replica(&self, incident: &LoggedIncident) -> Option<usize> {
+        self.address.map_or(Some(self.writer), |address| incident.at_address(address))
     }
 
     /// The causes in its lines. The backlog shows only in the request after a broken link.
@@ -197,8 +205,8 @@ impl<'a> View<'a> {
         own.chain(next.filter(|clue| clue.cause == SyncCause::Backlog))
     }
 
-    fn evidence(&self, night: &Night) -> String {
-        let name = &night.members[self.writer].name;
+    fn evidence(&self, incident: &LoggedIncident) -> String {
+        let name = &incident.members[self.writer].name;
         let last = clock(self.last_ms());
         let of = self.address.map_or(String::new(), |address| format!(" of its replica {address}"));
         let full = self
@@ -264,14 +272,15 @@ fn explains(fault: &Fault, attempt: &Attempt<'_>, next: Option<&Attempt<'_>>) ->
 }
 
 /// The loop that these views show, the replica's first; `None` if they show only a sync that was repeated once.
-fn found_loop(night: &Night, views: &[View<'_>]) -> Option<FoundLoop> {
+fn found_loop(incident: &LoggedIncident, views: &[View<'_>]) -> Option<FoundLoop> {
     let first = &views[0];
     let wasted = || views.iter().flat_map(|view| &view.wasted);
     let last_ms = views.iter().map(View::last_ms).max()?;
     // Only the replica knows whether it could load the data, so its log decides, unless it ends too early.
-    let has_end = |view: &&View<'_>| night.members[view.writer].first_line_after(last_ms - NEAR_MS).is_some();
+    let has_end =
+        |view: &&View<'_>| incident.members[view.writer].first_line_after(last_ms - NEAR_MS).is_some();
     let judge = views.iter().find(has_end).unwrap_or(first);
-    let until_ms = judge.recovery_ms(night);
+    let until_ms = judge.recovery_ms(incident);
     let mut clues: LiteMap<SyncCause, (usize, &Clue<'_>)> = LiteMap::new();
     for clue in views.iter().flat_map(View::clues) {
         clues.entry(clue.cause).or_insert((0, clue)).0 += 1;
@@ -295,13 +304,13 @@ fn found_loop(night: &Night, views: &[View<'_>]) -> Option<FoundLoop> {
     if !is_repeated && !would_repeat {
         return None;
     }
-    let replica = first.replica(night);
+    let replica = first.replica(incident);
     let is_full = wasted().any(|attempt| attempt.kind == SyncKind::Full);
     let kind = FaultKind::SyncLoop(SyncLoop { cause, is_full, is_at_master: replica.is_none() });
     let at_ms = views.iter().map(View::first_ms).min()?;
     let mut fault =
         Fault { until_ms, ..Fault::said(at_ms, kind, replica.unwrap_or(first.writer), String::new()) };
-    fault.because = views.iter().map(|view| view.evidence(night)).collect();
+    fault.because = views.iter().map(|view| view.evidence(incident)).collect();
     fault.because.extend(clues.values().rev().map(|(_, clue)| evidence(clue)));
     if cause == Some(SyncCause::Backlog) {
         fault.because.push(

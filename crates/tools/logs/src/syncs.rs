@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rcsim_protocol::{Gather, SharedSort};
 
-use crate::night::NightMember;
+use crate::incident::IncidentMember;
 use crate::reading::said::LogStatement;
 
 /// The two lines of one request are this close, in ms. Nodes that start together send their requests not much further apart.
@@ -20,7 +20,7 @@ type End<'a> = (i64, usize, &'a str);
 
 /// Each member whose address follows from the requests, with that address. Requests that may be confused are not used, and
 /// neither are those that contradict each other.
-pub(crate) fn addresses(members: &[NightMember]) -> Vec<(usize, String)> {
+pub(crate) fn addresses(members: &[IncidentMember]) -> Vec<(usize, String)> {
     let mut sent: Vec<End<'_>> = Vec::new();
     let mut received: Vec<End<'_>> = Vec::new();
     for (index, member) in members.iter().enumerate() {

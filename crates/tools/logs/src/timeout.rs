@@ -3,8 +3,8 @@
 use rcsim_protocol::SharedSort;
 
 use crate::fault::{Fault, FaultKind};
+use crate::incident::LoggedIncident;
 use crate::isolation::{Isolation, TO_MINORITY, lost_others_ms};
-use crate::night::Night;
 use crate::outage::NodeOutage;
 
 /// From the end of a process to the first FAIL, and to the first PFAIL: hundredths of the node timeout, medians of real clusters.
@@ -53,7 +53,11 @@ pub(crate) fn inferred(faults: &[Fault], outages: &[NodeOutage], isolations: &[I
 /// A node timeout that the logs allow, if none follows from them: a node was alive when it last wrote something, and took longer
 /// than the node timeout to be missed.
 /// `None` if the logs allow any.
-pub(crate) fn assumed(night: &Night, outages: &[NodeOutage], isolations: &[Isolation]) -> Option<i64> {
+pub(crate) fn assumed(
+    incident: &LoggedIncident,
+    outages: &[NodeOutage],
+    isolations: &[Isolation],
+) -> Option<i64> {
     // The first PFAIL and the first FAIL are a third of it apart.
     let mut gaps: Vec<i64> = outages
         .iter()
@@ -62,12 +66,12 @@ pub(crate) fn assumed(night: &Night, outages: &[NodeOutage], isolations: &[Isola
     gaps.shared_sort();
     let gap = gaps.get(gaps.len() / 2).copied();
     let silences = outages.iter().filter_map(|outage| {
-        let member = &night.members[outage.subject];
+        let member = &incident.members[outage.subject];
         let last_ms = member.last_line_before(lost_others_ms(member, outage.failed_ms) - 100)?;
         Some((outage.failed_ms - last_ms) * 100 / TO_FAIL)
     });
     let silences = silences.chain(isolations.iter().filter_map(|isolation| {
-        let last_ms = night.members[isolation.node].last_line_before(isolation.since_ms - 100)?;
+        let last_ms = incident.members[isolation.node].last_line_before(isolation.since_ms - 100)?;
         Some((isolation.since_ms - last_ms) * 100 / TO_MINORITY)
     }));
     match silences.filter(|silence| *silence > 300).min() {

@@ -1,4 +1,4 @@
-//! Writes a run for other tools while it goes on. Nothing is kept in memory but what is under way.
+//! Streams a run to a file for Perfetto or Wireshark. Only what is still in flight is kept in memory, never the whole trace.
 //!
 //! | Module | Contents |
 //! |---|---|
@@ -23,21 +23,21 @@ pub use format::TraceFormat;
 pub use perfetto::PerfettoTrace;
 pub use rcsim_report::secrets::Secrets;
 
-/// A file that is written while a run goes on.
+/// A trace file that is written during a run.
 pub trait TraceFile: Observer {
-    /// Whether the file could not be written. Then nothing more is written.
+    /// Returns whether a write has failed. After that, nothing more is written to the file.
     fn has_failed(&self) -> bool;
 
     /// Writes what is known only at the end.
     ///
     /// # Errors
-    /// The first error of the file.
+    /// Returns the first error that any write to the file has had.
     fn finish(&mut self, summary: &Summary) -> io::Result<()>;
 }
 
 /// Begins a Perfetto trace, which shows the title and the clients, or else a packet capture.
 ///
-/// It is not generic, because the command's crate would compile the writers without optimisation.
+/// This function is not generic, because the command's crate would then compile the writers without optimisation.
 #[inline(never)]
 pub fn begin(
     file: BufWriter<File>,

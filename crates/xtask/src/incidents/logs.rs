@@ -1,21 +1,21 @@
-//! Compares the faults that `import logs` infers from a night's logs with the real faults.
+//! Compares the faults that `import logs` infers from the logs of an incident with the real faults.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use rcsim::Simulation;
 use rcsim::binaries::Servers;
-use rcsim_logs::{Certainty, Fault, NightExplanation, Window};
+use rcsim_logs::{Certainty, Fault, IncidentExplanation, Window};
 use rcsim_scenario::Span;
 
-use super::night::{Night, RealFault};
+use super::generated::{GeneratedIncident, RealFault};
 use super::{folder_of, keep_file, parse_scenario};
 
-/// The share of the faults with a trace that must be found, and the share of nights that may have a confident wrong fault, in
+/// The share of the faults with a trace that must be found, and the share of incidents that may have a confident wrong fault, in
 /// percent.
 const LEAST_FOUND: usize = 90;
 const MOST_WRONG: usize = 1;
 
-/// The result for one night.
+/// The result for one incident.
 pub(super) struct Score {
     /// Each real cause by its kind.
     causes: Vec<(&'static str, Finding)>,
@@ -41,25 +41,25 @@ struct Inferred<'a> {
 }
 
 pub(super) fn judge(servers: &Servers, seed: u64, reuses_logs: bool) -> Result<Score, String> {
-    let night = Night::generate(seed);
+    let incident = GeneratedIncident::generate(seed);
     let folder = format!("logs-{seed}");
     if !(reuses_logs && folder_of(&folder).join("scenario.json").exists()) {
-        write_logs(&night, servers, seed, &folder)?;
+        write_logs(&incident, servers, seed, &folder)?;
     }
     let read = |node: &String| {
         let path = folder_of(&folder).join(format!("{node}.log"));
         std::fs::read_to_string(&path).map_err(|error| format!("cannot read {}: {error}", path.display()))
     };
     let texts: BTreeMap<&str, String> =
-        night.nodes.iter().map(|node| Ok((&**node, read(node)?))).collect::<Result<_, String>>()?;
+        incident.nodes.iter().map(|node| Ok((&**node, read(node)?))).collect::<Result<_, String>>()?;
     let mut logs = Vec::new();
-    for node in &night.logged {
+    for node in &incident.logged {
         let parsed = rcsim_logs::read(&format!("{node}.log"), texts[&**node].as_bytes(), Window::default());
         logs.extend(parsed.map_err(|error| format!("seed {seed}: {error}"))?);
     }
-    let answer = rcsim_logs::Night::of(logs);
-    let explanation = NightExplanation::of(&answer, None);
-    let name = |index: &usize| real_name(&answer.members[*index], &texts, &night.logged);
+    let answer = rcsim_logs::LoggedIncident::of(logs);
+    let explanation = IncidentExplanation::of(&answer, None);
+    let name = |index: &usize| real_name(&answer.members[*index], &texts, &incident.logged);
     let inferred: Vec<Inferred<'_>> = explanation
         .faults
         .iter()
@@ -69,38 +69,45 @@ pub(super) fn judge(servers: &Servers, seed: u64, reuses_logs: bool) -> Result<S
             text: fault.text(&answer),
         })
         .collect();
-    let causes = night.faults.iter().filter(|real| real.is_cause);
+    let causes = incident.faults.iter().filter(|real| real.is_cause);
     let has_trace = |number: usize| folder_of(&folder).join(format!("trace-{number}")).exists();
     let is_found = |real: &RealFault| {
         // Only one of the two logs shows the cause of a loop.
-        let needs_cause = real.nodes.iter().all(|node| night.logged.contains(node));
-        inferred.iter().any(|it| is_same(it, real, &night) && (!needs_cause || it.text.contains(real.cause)))
+        let needs_cause = real.nodes.iter().all(|node| incident.logged.contains(node));
+        inferred
+            .iter()
+            .any(|it| is_same(it, real, &incident) && (!needs_cause || it.text.contains(real.cause)))
             || explanation.events.iter().any(|event| event.word == real.kind)
     };
     let find = |(number, real): (usize, &RealFault)| match is_found(real) {
         true => (real.row, Finding::Found),
         false => (
             real.row,
-            if has_trace(number) && !is_unlogged(real, &night) { Finding::Missed } else { Finding::NoTrace },
+            if has_trace(number) && !is_unlogged(real, &incident) {
+                Finding::Missed
+            } else {
+                Finding::NoTrace
+            },
         ),
     };
     let causes = causes.enumerate().map(find).collect();
     let is_wrong = |it: &Inferred<'_>| {
-        it.fault.certainty != Certainty::Unsure && !night.faults.iter().any(|real| is_same(it, real, &night))
+        it.fault.certainty != Certainty::Unsure
+            && !incident.faults.iter().any(|real| is_same(it, real, &incident))
     };
-    let has_false_end = inferred.iter().any(|it| night.faults.iter().any(|real| ends_too_soon(it, real)));
+    let has_false_end = inferred.iter().any(|it| incident.faults.iter().any(|real| ends_too_soon(it, real)));
     let score = Score { causes, is_wrong: inferred.iter().any(is_wrong), has_false_end };
     if score.is_wrong || has_false_end || score.causes.iter().any(|(_, finding)| *finding == Finding::Missed)
     {
-        print_mistake(&folder, &night, &inferred, &score);
+        print_mistake(&folder, &incident, &inferred, &score);
     }
     Ok(score)
 }
 
 /// Prints the real and the inferred faults of an incident that was read wrongly or not completely.
-fn print_mistake(folder: &str, night: &Night, inferred: &[Inferred<'_>], score: &Score) {
+fn print_mistake(folder: &str, incident: &GeneratedIncident, inferred: &[Inferred<'_>], score: &Score) {
     let real: Vec<String> =
-        night.faults.iter().map(|real| format!("{} {}", real.row, real.nodes.join(" "))).collect();
+        incident.faults.iter().map(|real| format!("{} {}", real.row, real.nodes.join(" "))).collect();
     let describe = |it: &Inferred<'_>| {
         format!("{} {:?} ({})", it.fault.kind.word(), it.nodes, it.fault.certainty.word())
     };
@@ -110,7 +117,7 @@ fn print_mistake(folder: &str, night: &Night, inferred: &[Inferred<'_>], score: 
         (false, false) => "missed",
     };
     let inferred = inferred.iter().map(describe);
-    let logged = if night.logged == night.nodes { "all".to_owned() } else { night.logged.join(" ") };
+    let logged = if incident.logged == incident.nodes { "all".to_owned() } else { incident.logged.join(" ") };
     println!(
         "{verdict} {folder}: real {}; logs of {logged}; inferred {}",
         real.join(", "),
@@ -118,15 +125,20 @@ fn print_mistake(folder: &str, night: &Night, inferred: &[Inferred<'_>], score: 
     );
 }
 
-/// Runs the night, and writes each node's log at the night's log level, and an empty file for each incident that has
+/// Runs the incident, and writes the log of each node at the chosen level, and an empty file for each fault that has
 /// left a trace in the collected logs.
-fn write_logs(night: &Night, servers: &Servers, seed: u64, folder: &str) -> Result<(), String> {
-    let scenario = parse_scenario(&night.scenario);
+fn write_logs(
+    incident: &GeneratedIncident,
+    servers: &Servers,
+    seed: u64,
+    folder: &str,
+) -> Result<(), String> {
+    let scenario = parse_scenario(&incident.scenario);
     let failed = |error: rcsim::binaries::Error| format!("seed {seed}: {error}");
     let mut cluster = Simulation::from_scenario_with(&scenario, seed, servers).map_err(failed)?;
     _ = std::fs::remove_dir_all(folder_of(folder));
     let log = |cluster: &Simulation, node: &String| -> String {
-        let is_kept = |line: &&str| night.is_verbose || line.split(' ').nth(5) != Some("-");
+        let is_kept = |line: &&str| incident.is_verbose || line.split(' ').nth(5) != Some("-");
         cluster
             .server_log(node)
             .expect("the node is in the scenario")
@@ -134,25 +146,25 @@ fn write_logs(night: &Night, servers: &Servers, seed: u64, folder: &str) -> Resu
             .filter(is_kept)
             .collect()
     };
-    for (number, window_ms) in night.windows_ms.iter().enumerate() {
+    for (number, window_ms) in incident.windows_ms.iter().enumerate() {
         let [before, after] = [window_ms.0 - 1, window_ms.1].map(|at_ms| {
             cluster.run_for(Span::from_millis(at_ms) - cluster.now());
-            night.logged.iter().map(|node| log(&cluster, node).len()).sum::<usize>()
+            incident.logged.iter().map(|node| log(&cluster, node).len()).sum::<usize>()
         });
         if after > before {
             keep_file(folder, &format!("trace-{number}"), "")?;
         }
     }
     cluster.check_servers().map_err(failed)?;
-    for node in &night.nodes {
+    for node in &incident.nodes {
         keep_file(folder, &format!("{node}.log"), &log(&cluster, node))?;
     }
-    keep_file(folder, "scenario.json", &format!("{:#}\n", night.scenario)).map(drop)
+    keep_file(folder, "scenario.json", &format!("{:#}\n", incident.scenario)).map(drop)
 }
 
 /// The node of the scenario that a member of the answer is; `?` for a second member beside the one with the node's log.
 fn real_name<'a>(
-    member: &rcsim_logs::night::NightMember,
+    member: &rcsim_logs::incident::IncidentMember,
     texts: &'a BTreeMap<&str, String>,
     logged: &[String],
 ) -> &'a str {
@@ -170,9 +182,9 @@ fn real_name<'a>(
 }
 
 /// Whether the collected logs cannot show a fault, whatever other lines they have: only a replica logs that it is refused.
-fn is_unlogged(real: &RealFault, night: &Night) -> bool {
+fn is_unlogged(real: &RealFault, incident: &GeneratedIncident) -> bool {
     real.row == "min-replicas"
-        || ["authentication", "maxclients"].contains(&real.cause) && !night.logged.contains(&real.nodes[0])
+        || ["authentication", "maxclients"].contains(&real.cause) && !incident.logged.contains(&real.nodes[0])
 }
 
 /// Whether a fault at a node of a real fault is said to be over while the real one lasted.
@@ -183,9 +195,9 @@ fn ends_too_soon(inferred: &Inferred<'_>, real: &RealFault) -> bool {
 }
 
 /// Whether the sentence of an inferred fault is true of a real fault.
-fn is_same(inferred: &Inferred<'_>, real: &RealFault, night: &Night) -> bool {
+fn is_same(inferred: &Inferred<'_>, real: &RealFault, incident: &GeneratedIncident) -> bool {
     let nodes: BTreeSet<&str> = real.nodes.iter().map(String::as_str).collect();
-    let has_log = |node: &&str| night.logged.iter().any(|logged| logged == node);
+    let has_log = |node: &&str| incident.logged.iter().any(|logged| logged == node);
     let with_logs =
         |nodes: &BTreeSet<&str>| nodes.iter().copied().filter(has_log).map(str::to_owned).collect::<Vec<_>>();
     match (inferred.fault.kind.word(), real.kind) {
@@ -198,7 +210,7 @@ fn is_same(inferred: &Inferred<'_>, real: &RealFault, night: &Night) -> bool {
         // Either side describes a partition, and only logs show which nodes are on it.
         ("partition", "partition") => {
             let others =
-                night.nodes.iter().map(String::as_str).filter(|node| !nodes.contains(node)).collect();
+                incident.nodes.iter().map(String::as_str).filter(|node| !nodes.contains(node)).collect();
             [nodes, others]
                 .iter()
                 .any(|side| inferred.nodes.is_subset(side) && with_logs(&inferred.nodes) == with_logs(side))

@@ -43,8 +43,8 @@ pub(super) struct CronGuess {
 impl CronGuess {
     /// The guesses that fit a turn: at least one, and the most likely first.
     pub(super) fn all(turn: &Turn, follows_loading: bool) -> Vec<CronGuess> {
-        let Some(tick_ms) = turn.times_ms.first().copied().filter(|_| follows_loading).or(turn.tick_ms())
-        else {
+        let first_ms = if follows_loading { turn.times_ms.first().copied() } else { None };
+        let Some(tick_ms) = first_ms.or(turn.tick_ms()) else {
             return vec![CronGuess { at_ms: 0, pinged: None }];
         };
         let mut guesses = Vec::new();

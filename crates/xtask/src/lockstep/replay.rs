@@ -18,7 +18,7 @@ use rcsim_protocol::{Behaviour, NodeIx, Registry, Settings};
 
 use super::choices::{Choices, CronGuess, PacketChoices};
 use super::transcript::{ClientCommand, Event, Save, State, Transcript, Turn};
-use super::{Counts, Outcome, Stop};
+use super::{Counts, ProcessComparison, Stop};
 
 /// The period of the cluster cron, in ms.
 const CRON_MS: i64 = 100;
@@ -26,9 +26,9 @@ const CRON_MS: i64 = 100;
 const MOST_HANDSHAKE_ORDERS: usize = 120;
 
 /// Compares the model of `behaviour` with one process of a server of this release, up to their first difference.
-pub(super) fn compare(transcript: &Transcript, behaviour: Behaviour, release: Release) -> Outcome {
+pub(super) fn compare(transcript: &Transcript, behaviour: Behaviour, release: Release) -> ProcessComparison {
     if transcript.turns.is_empty() {
-        return Outcome { host_name: transcript.host_name.clone(), ..Outcome::default() };
+        return ProcessComparison { host_name: transcript.host_name.clone(), ..ProcessComparison::default() };
     }
     let mut registry = Registry::new();
     let mut choices = PacketChoices::default();
@@ -44,7 +44,7 @@ pub(super) fn compare(transcript: &Transcript, behaviour: Behaviour, release: Re
         let choices = Choices::new(transcript, &choices, handshake_order);
         Replay::new(&server, choices, registry.clone()).take_all_turns()
     };
-    let differs = |outcome: &Outcome| matches!(outcome.stop, Some(Stop::Differs { .. }));
+    let differs = |outcome: &ProcessComparison| matches!(outcome.stop, Some(Stop::Differs { .. }));
     let (first, handshake_orders) = replay_with(0);
     if !differs(&first) {
         return first;
@@ -131,9 +131,10 @@ impl<'a> Replay<'a> {
     }
 
     /// Takes the turns up to the first difference. Also returns how many orders of handshakes fit these turns.
-    fn take_all_turns(mut self) -> (Outcome, usize) {
+    fn take_all_turns(mut self) -> (ProcessComparison, usize) {
         let transcript = self.server.transcript;
-        let mut outcome = Outcome { host_name: transcript.host_name.clone(), ..Outcome::default() };
+        let mut outcome =
+            ProcessComparison { host_name: transcript.host_name.clone(), ..ProcessComparison::default() };
         for (index, turn) in transcript.turns.iter().enumerate() {
             if let Err(stop) = self.take_turn_with_any_guess(index) {
                 outcome.at_ms = turn.times_ms[0] - transcript.turns[0].times_ms[0];
@@ -142,7 +143,7 @@ impl<'a> Replay<'a> {
             }
             self.counts.turns += 1;
         }
-        (Outcome { counts: self.counts, ..outcome }, self.choices.handshake_orders)
+        (ProcessComparison { counts: self.counts, ..outcome }, self.choices.handshake_orders)
     }
 
     /// Takes a turn with the first guess about its cron that gives the server's result.
@@ -336,7 +337,10 @@ fn bus_addresses(turn: &Turn, state: &State, order: &[NodeIx]) -> Vec<(NodeIx, S
             SocketAddr::new(host.parse().ok().or(resolved)?, ports.split_once('@')?.1.parse().ok()?),
         ))
     };
-    state.rows().zip(order).filter(|_| !turn.connects.is_empty()).filter_map(address).collect()
+    if turn.connects.is_empty() {
+        return Default::default();
+    }
+    state.rows().zip(order).filter_map(address).collect()
 }
 
 /// The open slots in a server's own line, as a snapshot lists them (DV-104).

@@ -20,8 +20,8 @@ fn failover() -> Scenario {
     )
 }
 
-fn subjects(outcomes: &[Outcome]) -> Vec<&'static str> {
-    let subject = |outcome: &Outcome| match outcome.stop {
+fn subjects(outcomes: &[ProcessComparison]) -> Vec<&'static str> {
+    let subject = |outcome: &ProcessComparison| match outcome.stop {
         Some(Stop::Differs { subject, .. }) => Some(subject),
         _ => None,
     };

@@ -247,7 +247,11 @@ impl<'r> InteractiveLesson<'r> {
     /// The question of the present step, unless it was answered.
     fn open_question(&self) -> Option<&rcsim_scenario::Question> {
         let question = self.now.scenario.lesson[self.now.step].question.as_ref();
-        question.filter(|_| !self.answered.contains(&self.number()) && self.stop().is_ok())
+        let question = question?;
+        if self.answered.contains(&self.number()) || self.stop().is_err() {
+            return None;
+        }
+        Some(question)
     }
 
     /// The correct answer, if the reader continues without answering.

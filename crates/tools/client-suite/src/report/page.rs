@@ -4,7 +4,7 @@ use rcsim_report::markup::{document, text};
 
 use super::causes::Cause;
 use super::{Report, story, title};
-use crate::{Outcome, TestResult};
+use crate::{TestOutcome, TestResult};
 
 const STYLE: &str = "
 body { margin: 0 auto; padding: 1rem; max-width: 64rem; font: 1rem/1.5 system-ui; background: var(--paper); color: var(--ink) }
@@ -33,8 +33,8 @@ impl Report<'_> {
         let conclusion: Vec<String> = conclusion.iter().rev().map(|line| text(line)).collect();
         let options = self.results.greeting.options.as_deref().unwrap_or("the defaults");
         let mut told: Vec<_> = self.results.tests.iter().enumerate().collect();
-        told.retain(|(_, result)| result.outcome() != Outcome::Passed);
-        told.sort_by_key(|(_, result)| result.outcome() != Outcome::Failed);
+        told.retain(|(_, result)| result.outcome() != TestOutcome::Passed);
+        told.sort_by_key(|(_, result)| result.outcome() != TestOutcome::Failed);
         let sections: String = told.into_iter().map(|(index, result)| self.section(index, result)).collect();
         let causes: String = self.causes().iter().map(|cause| self.cause_section(cause)).collect();
         let content = format!(
@@ -66,7 +66,7 @@ impl Report<'_> {
         let cell =
             |index: &Option<usize>| match index.map(|index| (index, self.results.tests[index].outcome())) {
                 None => "<td title=\"not run\">-</td>".to_owned(),
-                Some((_, Outcome::Passed)) => "<td class=\"passed\">ok</td>".to_owned(),
+                Some((_, TestOutcome::Passed)) => "<td class=\"passed\">ok</td>".to_owned(),
                 Some((index, outcome)) => {
                     let name = outcome.name();
                     let word = outcome.cell();

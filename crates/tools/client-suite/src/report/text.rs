@@ -9,7 +9,7 @@ use rcsim_report::{Interest, Paint, Style, wrap};
 use super::causes::Cause;
 use super::{Report, Verdict, some_of, story, title};
 use crate::default_tests::is_narrow;
-use crate::{Outcome, TestResult, Workload};
+use crate::{TestOutcome, TestResult, Workload};
 
 /// With more failures than this, their stories are left to the commands that repeat them.
 const TOLD_FAILURES: usize = 3;
@@ -61,9 +61,9 @@ impl Report<'_> {
         let tables = [wide, narrow].map(|columns| self.cells(&columns));
         for rows in tables.iter().filter(|rows| rows.len() > 1) {
             page.gap();
-            let failed = page.paint.paint(Style::Bad, Outcome::Failed.cell());
+            let failed = page.paint.paint(Style::Bad, TestOutcome::Failed.cell());
             let lines = table_within(rows, &vec![Align::Left; rows[0].len()], page.width);
-            page.lines.extend(lines.iter().map(|line| line.replace(Outcome::Failed.cell(), &failed)));
+            page.lines.extend(lines.iter().map(|line| line.replace(TestOutcome::Failed.cell(), &failed)));
         }
         let used = LEGEND.iter().filter(|(cell, _)| tables.iter().flatten().flatten().any(|it| it == cell));
         let legend: Vec<String> = used.map(|(cell, meaning)| format!("{cell}: {meaning}")).collect();
@@ -86,11 +86,11 @@ impl Report<'_> {
     }
 
     fn add_stories(&self, page: &mut Page<'_>, level: Interest) {
-        let are_few = self.with(Outcome::Failed).count() <= TOLD_FAILURES;
+        let are_few = self.with(TestOutcome::Failed).count() <= TOLD_FAILURES;
         let is_told = |result: &&TestResult| {
             level > Interest::Story
                 || self.results.tests.len() == 1
-                || (are_few && result.outcome() == Outcome::Failed)
+                || (are_few && result.outcome() == TestOutcome::Failed)
         };
         for result in self.results.tests.iter().filter(is_told) {
             page.heading(&format!("story of {}", title(result)));
@@ -102,7 +102,7 @@ impl Report<'_> {
 
     fn add_obstacles(&self, page: &mut Page<'_>) {
         let mut by_obstacle: BTreeMap<&str, Vec<String>> = BTreeMap::new();
-        for result in self.with(Outcome::NotJudged) {
+        for result in self.with(TestOutcome::NotJudged) {
             by_obstacle
                 .entry(result.obstacle.as_deref().unwrap_or_default())
                 .or_default()

@@ -6,7 +6,7 @@ use super::answer::names_redirect;
 use super::data::TAGS;
 use super::lane::{Lane, Role};
 use super::session::Stop;
-use super::{OUTAGE, Trial};
+use super::{ClientTrial, OUTAGE};
 use crate::adapter::shortened;
 use crate::sign::{Sign, Trouble};
 use crate::{Check, Finding};
@@ -28,7 +28,7 @@ impl Change {
     }
 }
 
-impl Trial<'_> {
+impl ClientTrial<'_> {
     /// Replaces the channel that the previous step has added, before the client has got over this step. A fault may fail
     /// such a request or hold it up, but what the library accepts has to come true.
     pub(super) fn change_channel(&mut self) -> Result<(), Stop> {

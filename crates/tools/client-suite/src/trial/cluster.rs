@@ -69,9 +69,8 @@ impl Cluster {
         cluster.order("until replicas-attached")?;
         for tag in TAGS {
             let pairs = stored_keys(tag).flat_map(|key| [key.clone(), value_of(&key)]);
-            let unusual = (0..UNUSUAL_ENTRIES)
-                .filter(|_| workload == Workload::Varied)
-                .map(|it| unusual_entry(tag, it));
+            let unusual_count = if workload == Workload::Varied { UNUSUAL_ENTRIES } else { 0 };
+            let unusual = (0..unusual_count).map(|it| unusual_entry(tag, it));
             let unusual = unusual.filter_map(|(key, value)| Some([key, value?])).flatten();
             let argv: Vec<String> = ["MSET".to_owned()].into_iter().chain(pairs).chain(unusual).collect();
             let node = cluster.master_of(tag).ok_or(format!("no master serves {tag}"))?;

@@ -11,7 +11,7 @@ use super::leak::Leftovers;
 use super::log::seconds;
 use super::request::Request;
 use super::session::{Session, Stop};
-use super::{STORM_TIME, Trial, load};
+use super::{ClientTrial, STORM_TIME, load};
 use crate::adapter::shortened;
 use crate::baseline::excused;
 use crate::sign::Sign;
@@ -30,7 +30,7 @@ const CALM_OVERHEAD: u64 = 3;
 const NO_REPLICA_READS: &str =
     "the client sends no read to a replica; if it cannot, remove this workload from the adapter's greeting";
 
-impl Trial<'_> {
+impl ClientTrial<'_> {
     pub(super) fn end(&mut self) -> Result<(), Stop> {
         self.session.traffic.stop_cancelling();
         if !self.await_change(self.conditions.limit)? {

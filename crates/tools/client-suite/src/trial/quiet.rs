@@ -6,12 +6,12 @@ use rcsim_gateway::NodeActivity;
 
 use super::log::seconds;
 use super::session::Stop;
-use super::{SILENCE, Trial, load};
+use super::{ClientTrial, SILENCE, load};
 use crate::{Check, Finding};
 
 const SUBSCRIBING: [&str; 3] = ["SUBSCRIBE", "SSUBSCRIBE", "PSUBSCRIBE"];
 
-impl Trial<'_> {
+impl ClientTrial<'_> {
     /// Leaves the client unused for longer than its timeout.
     pub(super) fn stay_quiet(&mut self) -> Result<(), Stop> {
         let start = Instant::now();

@@ -67,7 +67,10 @@ impl Request {
             Workload::ReplicaPipelines => {
                 let tags = &pipeline_tags(tags, turn);
                 let reads = || rotated(tags, turn).map(|tag| read(tag, turn, Expected::ValueOfReplica));
-                let writes = rotated(tags, turn).filter(|_| turn % 4 >= 2).map(|tag| write(tag, id));
+                let mut writes = Vec::new();
+                if turn % 4 >= 2 {
+                    writes.extend(rotated(tags, turn).map(|tag| write(tag, id)));
+                }
                 pipeline(tags, reads().chain(writes).chain(reads()))
             }
             Workload::Pipelines => {
@@ -76,8 +79,7 @@ impl Request {
                 pipeline(tags, rotated(tags, turn).map(|tag| write(tag, id)).chain(reads))
             }
             Workload::Transactions => {
-                let fields =
-                    json!({ "op": "transaction", "key": key, "commands": [write(tag, id).0, ["GET", key]] });
+                let fields = json!({ "op": "transaction", "key": key, "commands": [write(tag, id).words, ["GET", key]] });
                 let expected =
                     Expected::List(vec![Expected::Increment(increment), Expected::Increment(increment)]);
                 request(&format!("a transaction on {tag}"), fields, expected)
@@ -113,7 +115,10 @@ impl Request {
             }
             Workload::Transactions if is_refused => {
                 let (commands, expected): (Vec<_>, _) =
-                    [refused_write(tags[0]), read(tags[0], 0, Expected::Value)].into_iter().unzip();
+                    [refused_write(tags[0]), read(tags[0], 0, Expected::Value)]
+                        .into_iter()
+                        .map(|it| (it.words, it.expected))
+                        .unzip();
                 let fields = json!({ "op": "transaction", "key": commands[0][1], "commands": commands });
                 Request { fields, expected: Expected::List(expected), ..Request::new(kind, tags, id, turn) }
             }
@@ -189,7 +194,7 @@ pub(super) fn judge_new_value(id: u64, value: &str) -> Answer {
 /// aborts a later transaction.
 fn watch(tag: &str, id: u64, turn: u64) -> Request {
     let key = new_key(tag, id);
-    let (write, written) = write(tag, id);
+    let PlannedCommand { words: write, expected: written } = write(tag, id);
     let (commands, pause_ms, expected) = match turn % 4 {
         0 => (json!([["GET", key]]), WATCH_PAUSE_MS, Expected::Unchanged(key.clone())),
         2 => (json!([]), WATCH_PAUSE_MS, Expected::Unchanged(key.clone())),

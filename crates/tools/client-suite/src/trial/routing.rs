@@ -3,7 +3,7 @@
 use rcsim_protocol::key_slot;
 use serde_json::{Value, json};
 
-use super::Trial;
+use super::ClientTrial;
 use super::answer::names_redirect;
 use super::data::{TAGS, UNUSUAL_KEYS};
 use super::session::Stop;
@@ -31,7 +31,7 @@ enum Reads {
     Failed(String),
 }
 
-impl Trial<'_> {
+impl ClientTrial<'_> {
     /// A client that computes a wrong slot gets its replies all the same, but only by way of a redirect each time.
     pub(super) fn check_slots_of_keys(&mut self) -> Result<(), Stop> {
         self.rest()?;

@@ -328,7 +328,10 @@ impl Traffic {
 
     /// Looks at the keys of the writes whose replies could not show how often they were executed.
     pub(super) fn check_failed_writes(&self, cluster: &mut Cluster, log: &mut Log) {
-        for tag in TAGS.into_iter().filter(|_| !self.failed.is_empty()) {
+        if self.failed.is_empty() {
+            return;
+        }
+        for tag in TAGS {
             let values = cluster.values(tag, self.failed.iter().map(|(id, ..)| new_key(tag, *id)).collect());
             for ((id, title, answer), value) in self.failed.iter().zip(values) {
                 if *answer == Answer::Aborted && judge_new_value(*id, &value) == Answer::Right {

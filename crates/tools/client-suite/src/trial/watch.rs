@@ -2,14 +2,14 @@
 
 use serde_json::json;
 
-use super::Trial;
+use super::ClientTrial;
 use super::answer::Answer;
 use super::data::value_of;
 use super::request::{Request, new_key};
 use super::session::Stop;
 use crate::{Check, Finding, Workload};
 
-impl Trial<'_> {
+impl ClientTrial<'_> {
     /// The client may begin again or report an error, but must not run the transaction without its WATCH.
     pub(super) fn check_watch_across_move(&mut self) -> Result<(), Stop> {
         self.rest()?;

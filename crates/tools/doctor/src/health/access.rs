@@ -131,18 +131,15 @@ fn remedy_for_silence(
         ),
         Silence::Loading => format!("Wait for {names}. A restart would begin the load anew."),
     };
-    let kills = nodes
-        .iter()
-        .filter(|_| silence == Silence::Busy)
-        .map(|node| Commands(state).at(*node, "SCRIPT KILL"));
+    let busy: &[usize] = if silence == Silence::Busy { nodes } else { &[] };
+    let kills = busy.iter().map(|node| Commands(state).at(*node, "SCRIPT KILL"));
     let danger = format!(
         "killing or restarting {names} loses the writes that are not on disk. A master that is back before its \
          replica has taken over makes the replica drop them too."
     );
     let invites_a_restart = matches!(silence, Silence::NoReply | Silence::Busy | Silence::TooManyClients);
     let danger = invites_a_restart.then(|| Instruction::danger(&danger));
-    let failovers =
-        nodes.iter().filter(|_| silence == Silence::Busy).filter_map(|node| leave_script(state, *node));
+    let failovers = busy.iter().filter_map(|node| leave_script(state, *node));
     let purpose = if silence == Silence::NoReply && !runs { Purpose::RiskyStep } else { Purpose::Step };
     danger
         .into_iter()

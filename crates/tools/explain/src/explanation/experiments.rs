@@ -70,7 +70,7 @@ pub(super) struct Harm {
 
 /// What became of the harm without some entries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Outcome {
+enum RerunOutcome {
     /// No seed has it any more.
     Gone,
     /// It is clearly less with every seed. This amount is left with the original's.
@@ -93,14 +93,14 @@ struct Single<'a> {
     last: Execution<'a>,
     /// Whether it is among the recorded steps that led to the harm.
     is_recorded: bool,
-    outcome: Outcome,
+    outcome: RerunOutcome,
 }
 
 /// The runs without several suspects.
 struct Joint {
     /// Their indexes.
     members: Vec<usize>,
-    outcome: Outcome,
+    outcome: RerunOutcome,
     /// Whether the budget was enough to put back every suspect that makes no difference.
     is_minimal: bool,
 }
@@ -152,7 +152,7 @@ impl<'a> Experiments<'a> {
     /// Adds the last decisive entries that a cause does not name. A plain restart only reveals earlier damage.
     pub(super) fn complete(&self, mut cause: Cause) -> Cause {
         let is_missing = |single: &&Single<'_>| {
-            let is_confirmed = matches!(single.outcome, Outcome::Gone | Outcome::Smaller(_));
+            let is_confirmed = matches!(single.outcome, RerunOutcome::Gone | RerunOutcome::Smaller(_));
             is_confirmed
                 && self.is_decisive(single.outcome)
                 && !single.last.is_plain_restart()
@@ -200,7 +200,8 @@ impl<'a> Experiments<'a> {
                 self.singles[*index].outcome = trials.try_without(&self.omission(&[*index]));
             }
         }
-        let is_waiting = |index: &&usize| matches!(self.singles[**index].outcome, Outcome::Unconfirmed(_));
+        let is_waiting =
+            |index: &&usize| matches!(self.singles[**index].outcome, RerunOutcome::Unconfirmed(_));
         let waiting = Vec::from_iter(order.iter().filter(is_waiting).copied());
         for index in &waiting {
             let outcome = self.singles[*index].outcome;
@@ -217,15 +218,15 @@ impl<'a> Experiments<'a> {
         };
         let mut members: Vec<usize> = (0..order.len()).collect();
         let outcome = test(&members);
-        let mut is_minimal = outcome == Outcome::Gone;
+        let mut is_minimal = outcome == RerunOutcome::Gone;
         for index in order.iter().rev() {
             let fewer: Vec<usize> = members.iter().copied().filter(|member| member != index).collect();
-            if outcome != Outcome::Gone || fewer.len() < 2 {
+            if outcome != RerunOutcome::Gone || fewer.len() < 2 {
                 continue;
             }
             match test(&fewer) {
-                Outcome::Gone => members = fewer,
-                Outcome::NotTried | Outcome::Unconfirmed(0) => is_minimal = false,
+                RerunOutcome::Gone => members = fewer,
+                RerunOutcome::NotTried | RerunOutcome::Unconfirmed(0) => is_minimal = false,
                 _ => {}
             }
         }
@@ -246,25 +247,25 @@ impl<'a> Experiments<'a> {
     }
 
     /// Whether at least three quarters of the harm are gone, and no other seed says otherwise.
-    fn is_decisive(&self, outcome: Outcome) -> bool {
+    fn is_decisive(&self, outcome: RerunOutcome) -> bool {
         match outcome {
-            Outcome::Gone => true,
-            Outcome::Smaller(left) | Outcome::Unconfirmed(left) => left <= self.amount / 4,
+            RerunOutcome::Gone => true,
+            RerunOutcome::Smaller(left) | RerunOutcome::Unconfirmed(left) => left <= self.amount / 4,
             _ => false,
         }
     }
 
     fn matters(&self, index: usize) -> bool {
         let is_joint = |joint: &Joint| joint.is_minimal && joint.members.contains(&index);
-        matches!(self.singles[index].outcome, Outcome::Gone | Outcome::Smaller(_))
+        matches!(self.singles[index].outcome, RerunOutcome::Gone | RerunOutcome::Smaller(_))
             || self.joint.as_ref().is_some_and(is_joint)
     }
 }
 
-impl Outcome {
+impl RerunOutcome {
     /// Whether some seed has the harm without these entries.
     fn is_unneeded(self) -> bool {
-        matches!(self, Outcome::Remains | Outcome::Luck)
+        matches!(self, RerunOutcome::Remains | RerunOutcome::Luck)
     }
 }
 
@@ -278,7 +279,7 @@ fn suspects<'a>(run: RecordedRun<'a>, reruns: &dyn Reruns, harm: &Harm, steps: &
         let Some(last) = suspect.entries.iter().find_map(last_of) else { continue };
         if !suspect.entries.iter().any(|id| harm.measure.is_about(id)) {
             let is_recorded = recorded.iter().any(|it| suspect.entries.contains(&it.ledger.id));
-            singles.push(Single { suspect, last, is_recorded, outcome: Outcome::NotTried });
+            singles.push(Single { suspect, last, is_recorded, outcome: RerunOutcome::NotTried });
         }
     }
     singles.shared_sort_by_key(|single| single.last.record);

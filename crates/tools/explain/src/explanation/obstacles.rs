@@ -133,7 +133,8 @@ impl<'a> Obstacles<'a> {
         run: RecordedRun<'a>,
         replica: Place,
         master: Place,
-        (from_ns, until_ns): (u64, u64),
+        from_ns: u64,
+        until_ns: u64,
     ) -> Option<Cause> {
         let mut all = Obstacles::default();
         for quarters in 1..=4 {

@@ -7,7 +7,7 @@ use rcsim_report::escape::in_line;
 use rcsim_report::{Interest, Plain, narrate, narration};
 use rcsim_runner::{KnownWeaknesses, Servers};
 
-use super::{BrokenSeed, Trial, with, without};
+use super::{BrokenSeed, RuleTrial, with, without};
 use crate::difference::part;
 use crate::{ScenarioSize, Shrink, Shrunk};
 
@@ -19,7 +19,7 @@ const LINES: usize = 12;
 /// Shrinks the scenario in which something broke. `None` if it was aborted.
 pub fn shrink(
     rules: RuleSet,
-    trial: &Trial,
+    trial: &RuleTrial,
     broken: &BrokenSeed,
     go_on: &dyn Fn() -> bool,
     progress: &mut dyn FnMut(ScenarioSize, u64),

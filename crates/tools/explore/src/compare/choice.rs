@@ -304,11 +304,13 @@ impl<'a> Choice<'a> {
         let is_beaten = |measure: &Measure| {
             self.columns[..position].iter().any(|other| self.test.is_worse(*measure, column, other))
         };
+        if position < self.best {
+            return None;
+        }
         Measure::ALL
             .into_iter()
             .filter(|measure| *measure != Measure::NoWrites || column.refuses_writes())
             .find(is_beaten)
-            .filter(|_| position >= self.best)
             .map(|it| it.drawback().to_owned())
     }
 
@@ -398,7 +400,10 @@ impl<'a> Choice<'a> {
         let of_rare_keys = [Measure::LostData, Measure::Evicted].into_iter().find_map(|measure| {
             let is_rare =
                 |it: &&Column<'_>| may_be_chance(it.values(measure).iter().filter(|keys| **keys > 0).count());
-            let other = others.iter().find(is_rare).filter(|_| first.mean(measure) == Some(0.0))?;
+            if first.mean(measure) != Some(0.0) {
+                return None;
+            }
+            let other = others.iter().find(is_rare)?;
             Some(format!("{} {}", other.name, measure.drawback()))
         });
         [Measure::LostData, Measure::StaysDown, Measure::Lost, Measure::Needless]

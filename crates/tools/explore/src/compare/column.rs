@@ -9,7 +9,7 @@ use rcsim_report::unjudged::id_ranges;
 use rcsim_runner::KnownWeaknesses;
 use rcsim_scenario::Span;
 
-use super::cost::{FaultCost, Outcome};
+use super::cost::{FaultCost, FaultGrade};
 use super::measure::{Measure, mean};
 use super::{Compared, Comparison, RunFigures, SERVER_PATH, Variant};
 use crate::binary_record::BinaryRecord;
@@ -100,7 +100,9 @@ impl Fault {
     /// Whether anybody noticed it in any run.
     pub(super) fn has_cost(&self) -> bool {
         let has_cost = |it: &FaultCost| {
-            it.outcome != Outcome::StayedUp || it.not_served > Some(0) || it.lost.max(it.lost_keys) > Some(0)
+            it.outcome != FaultGrade::StayedUp
+                || it.not_served > Some(0)
+                || it.lost.max(it.lost_keys) > Some(0)
         };
         self.executions.iter().flatten().any(has_cost)
     }
@@ -215,9 +217,9 @@ impl Column<'_> {
                 .collect(),
             None => run.findings.iter().map(has).collect(),
         };
-        problems.extend(
-            run.known_weaknesses.iter().filter(|_| self.known_weaknesses == KnownWeaknesses::Fail).map(has),
-        );
+        if self.known_weaknesses == KnownWeaknesses::Fail {
+            problems.extend(run.known_weaknesses.iter().map(has));
+        }
         problems
     }
 

@@ -72,12 +72,12 @@ pub(super) struct FaultCost {
     pub(super) lost_keys: Option<u64>,
     /// Whether the figures include what another fault did.
     pub(super) overlaps: bool,
-    pub(super) outcome: Outcome,
+    pub(super) outcome: FaultGrade,
 }
 
 /// How the cluster came through a fault, from the best to the worst.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Outcome {
+pub(super) enum FaultGrade {
     #[default]
     StayedUp,
     /// Reads were always served, but writes were not.
@@ -93,27 +93,27 @@ pub(super) enum Outcome {
     StillDown,
 }
 
-impl Outcome {
-    const ALL: [Outcome; 7] = [
-        Outcome::StayedUp,
-        Outcome::NoWrites,
-        Outcome::RiddenOut,
-        Outcome::NoFailover,
-        Outcome::Failover,
-        Outcome::Needless,
-        Outcome::StillDown,
+impl FaultGrade {
+    const ALL: [FaultGrade; 7] = [
+        FaultGrade::StayedUp,
+        FaultGrade::NoWrites,
+        FaultGrade::RiddenOut,
+        FaultGrade::NoFailover,
+        FaultGrade::Failover,
+        FaultGrade::Needless,
+        FaultGrade::StillDown,
     ];
 
     /// The word in files and JSON.
     pub(super) const fn word(self) -> &'static str {
         match self {
-            Outcome::StayedUp => FaultOutcome::StayedUp.word(),
-            Outcome::RiddenOut => FaultOutcome::RiddenOut.word(),
-            Outcome::NoWrites => "no-writes",
-            Outcome::NoFailover => "no-failover",
-            Outcome::Failover => FaultOutcome::Failover.word(),
-            Outcome::Needless => "needless-failover",
-            Outcome::StillDown => FaultOutcome::StillDown.word(),
+            FaultGrade::StayedUp => FaultOutcome::StayedUp.word(),
+            FaultGrade::RiddenOut => FaultOutcome::RiddenOut.word(),
+            FaultGrade::NoWrites => "no-writes",
+            FaultGrade::NoFailover => "no-failover",
+            FaultGrade::Failover => FaultOutcome::Failover.word(),
+            FaultGrade::Needless => "needless-failover",
+            FaultGrade::StillDown => FaultOutcome::StillDown.word(),
         }
     }
 }
@@ -204,7 +204,7 @@ impl RunCost {
                 lost: it[4].as_u64(),
                 lost_keys: it[7].as_u64(),
                 overlaps: it[5].as_bool()?,
-                outcome: Outcome::ALL.into_iter().find(|outcome| it[6] == outcome.word())?,
+                outcome: FaultGrade::ALL.into_iter().find(|outcome| it[6] == outcome.word())?,
             })
         };
         Some(RunCost {
@@ -251,13 +251,13 @@ impl FaultCost {
             lost_keys: impact.has_data_set.then_some(fault.lost_keys),
             overlaps: fault.overlaps,
             outcome: match fault.outcome {
-                _ if was_healed => Outcome::StillDown,
-                FaultOutcome::StayedUp if fault.without_writes_ns > Some(0) => Outcome::NoWrites,
-                FaultOutcome::StayedUp => Outcome::StayedUp,
-                FaultOutcome::RiddenOut if is_stall => Outcome::RiddenOut,
-                FaultOutcome::Failover => Outcome::Failover,
-                FaultOutcome::StillDown => Outcome::StillDown,
-                FaultOutcome::RiddenOut | FaultOutcome::Unknown => Outcome::NoFailover,
+                _ if was_healed => FaultGrade::StillDown,
+                FaultOutcome::StayedUp if fault.without_writes_ns > Some(0) => FaultGrade::NoWrites,
+                FaultOutcome::StayedUp => FaultGrade::StayedUp,
+                FaultOutcome::RiddenOut if is_stall => FaultGrade::RiddenOut,
+                FaultOutcome::Failover => FaultGrade::Failover,
+                FaultOutcome::StillDown => FaultGrade::StillDown,
+                FaultOutcome::RiddenOut | FaultOutcome::Unknown => FaultGrade::NoFailover,
             },
         }
     }
@@ -301,10 +301,10 @@ fn mark_needless(costs: &mut [FaultCost], run: &Summary, plan: &Scenario) {
         covered_ns = covered_ns.max(fault.until_ns);
     }
     for group in groups.into_iter().filter(|group| group.iter().all(|(_, stall)| stall.is_some())) {
-        let replaced = group.into_iter().filter(|(index, _)| costs[*index].outcome == Outcome::Failover);
+        let replaced = group.into_iter().filter(|(index, _)| costs[*index].outcome == FaultGrade::Failover);
         let longest = replaced.max_by_key(|(_, stall)| *stall);
         if let Some((index, _)) = longest {
-            costs[index].outcome = Outcome::Needless;
+            costs[index].outcome = FaultGrade::Needless;
         }
     }
 }

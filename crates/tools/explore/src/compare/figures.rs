@@ -6,7 +6,7 @@ use rcsim_observe::summary::{Availability, Failover, Millis};
 use rcsim_observe::{BinaryReport, Summary};
 use serde_json::{Value, json};
 
-use super::cost::{FaultCost, Outcome, RunCost};
+use super::cost::{FaultCost, FaultGrade, RunCost};
 use crate::outcome::{texts, unjudged_ids};
 use crate::signature::BUG;
 
@@ -114,9 +114,9 @@ impl RunFigures {
             id: format!("lost master {number}"),
             down_us: times.served,
             outcome: match (times.served, times.promoted) {
-                (None, _) => Outcome::StillDown,
-                (_, None) => Outcome::NoFailover,
-                _ => Outcome::Failover,
+                (None, _) => FaultGrade::StillDown,
+                (_, None) => FaultGrade::NoFailover,
+                _ => FaultGrade::Failover,
             },
             ..FaultCost::default()
         };

@@ -27,10 +27,8 @@ impl Comparison {
         for fault in faults.iter().filter(|fault| fault.has_cost()) {
             parts.push(of_fault(fault, columns, width));
         }
-        let numbers = columns
-            .iter()
-            .filter(|_| self.is_numbered())
-            .map(|it| format!("{}: {}", it.name, it.variant.settings()));
+        let numbered = if self.is_numbered() { columns } else { &[] };
+        let numbers = numbered.iter().map(|it| format!("{}: {}", it.name, it.variant.settings()));
         parts.push(sentences(self.notes(columns, runs).into_iter().chain(numbers), width));
         parts.push(lines(&table::totals(columns), false, width));
         parts.push(conclusion(&choice, width));

@@ -12,7 +12,7 @@ use rcsim_protocol::phrases::with_commas;
 
 use super::RunFigures;
 use super::column::Column;
-use super::cost::Outcome;
+use super::cost::FaultGrade;
 use crate::gate::frequency::tail;
 
 /// The greatest probability that chance alone makes any difference of a comparison count.
@@ -71,7 +71,7 @@ impl Measure {
             Measure::Lost => (due > 0 && cost.is_none_or(|cost| cost.knows_losses)).then_some(run.lost),
             Measure::Needless => {
                 let stalls =
-                    cost.iter().flat_map(|cost| &cost.faults).filter(|it| it.outcome == Outcome::Needless);
+                    cost.iter().flat_map(|cost| &cost.faults).filter(|it| it.outcome == FaultGrade::Needless);
                 // A master that a slow disk has blocked is in both counts.
                 Some(run.needless.max(stalls.count() as u64))
             }

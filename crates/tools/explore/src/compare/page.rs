@@ -6,7 +6,7 @@ use rcsim_report::markup::{document, text};
 
 use super::choice::Choice;
 use super::column::{Column, Fault, Percentiles};
-use super::cost::{FaultCost, Outcome};
+use super::cost::{FaultCost, FaultGrade};
 use super::plot::{Axis, AxisUnit, PlotRow, mark, plot};
 use super::table::{self, Table};
 use super::{Compared, Comparison, RunFigures, Variant};
@@ -56,10 +56,8 @@ impl Comparison {
         let columns = &choice.columns[..];
         let item = |(label, says): (&str, String)| format!("<dt>{label}</dt><dd>{}</dd>\n", text(&says));
         let items: String = choice.conclusion().into_iter().map(item).collect();
-        let numbers = columns
-            .iter()
-            .filter(|_| self.is_numbered())
-            .map(|it| format!("{}: {}", it.name, it.variant.settings()));
+        let numbered = if self.is_numbered() { columns } else { &[] };
+        let numbers = numbered.iter().map(|it| format!("{}: {}", it.name, it.variant.settings()));
         let notes = numbers.chain([LEGEND.to_owned()]).chain(self.notes(columns, runs));
         format!(
             "<p>{}</p>\n<dl>\n{items}</dl>\n{}{}",
@@ -123,7 +121,7 @@ fn faults(columns: &[Column<'_>]) -> String {
         faults.iter().flat_map(|fault| &fault.executions).filter_map(|it| spread(it)).map(|it| it.high).max();
     let axis = Axis::new(AxisUnit::Time, 0, longest.unwrap_or(0));
     let plot_row = |(column, executions): (&Column<'_>, &Vec<FaultCost>)| {
-        let is_bad = executions.iter().any(|it| it.outcome >= Outcome::Needless);
+        let is_bad = executions.iter().any(|it| it.outcome >= FaultGrade::Needless);
         PlotRow { warning: is_bad.then(|| table::outcome(executions)), ..row(column, spread(executions)) }
     };
     let of_fault = |fault: &Fault| {

@@ -3,7 +3,7 @@
 use rcsim_protocol::phrases::{counted_with_commas, enumerated};
 
 use super::column::{Column, Fault, share};
-use super::cost::{FaultCost, Outcome};
+use super::cost::{FaultCost, FaultGrade};
 use super::measure::{Measure, count, mean, time};
 use super::{Compared, Comparison, Variant};
 
@@ -68,7 +68,7 @@ pub(super) fn of_fault(fault: &Fault, columns: &[Column<'_>]) -> Table {
     let row = |(column, executions): (&Column<'_>, &Vec<FaultCost>)| {
         let values = |of: fn(&FaultCost) -> Option<u64>| executions.iter().filter_map(of).collect::<Vec<_>>();
         let counted = |of| mean(&values(of)).map_or(NONE.to_owned(), count);
-        let is_open = executions.iter().any(|it| it.outcome == Outcome::StillDown);
+        let is_open = executions.iter().any(|it| it.outcome == FaultGrade::StillDown);
         let [down, worst] = times(&values(|it| it.down_us), is_open);
         vec![
             column.name.clone(),

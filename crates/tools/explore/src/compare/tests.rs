@@ -414,7 +414,7 @@ fn cost_of(cluster: &str, timeline: &str) -> RunCost {
 fn a_needless_failover_counts_once_however_the_stall_is_written() {
     let needless = |timeline: &str| {
         let cost = cost_of(r#"{ "settings": { "cluster-node-timeout": "1s" } }"#, timeline);
-        cost.faults.iter().filter(|fault| fault.outcome == super::cost::Outcome::Needless).count()
+        cost.faults.iter().filter(|fault| fault.outcome == super::cost::FaultGrade::Needless).count()
     };
     let stall = r#"{ "at": "1s", "pause": "n1", "for": "5s" }"#;
     assert_eq!(needless(stall), 1);

@@ -15,7 +15,7 @@ use super::mark::{Mark, Side, Tier};
 use super::pair::{Counts, Pair};
 use super::reproducer::Reproducer;
 use super::shown::Shown;
-use super::trial::{Test, Trial};
+use super::trial::{GateTrial, Test};
 use crate::coverage::Runs;
 use crate::difference::ChangedReply;
 use crate::outcome::RunConclusion;
@@ -146,7 +146,7 @@ impl Change {
 
     /// Adds its number, its plan and its reproducer.
     fn complete(&mut self, number: usize, evidence: &Evidence) {
-        let cut = evidence.pairs[&self.seed].cut.as_deref().filter(|_| self.is_cut);
+        let cut = if self.is_cut { evidence.pairs[&self.seed].cut.as_deref() } else { None };
         let plan = evidence
             .plans
             .get(&self.seed)
@@ -272,7 +272,7 @@ impl Conclusion {
 /// Collects the changes, those with the best evidence first.
 struct Finder<'a> {
     evidence: &'a Evidence,
-    trials: &'a [(u64, &'a Trial)],
+    trials: &'a [(u64, &'a GateTrial)],
     marks: BTreeMap<Mark, Counts>,
     changes: Vec<Change>,
 }

@@ -13,7 +13,7 @@ use super::mark::{Mark, Side};
 use super::pair::Pair;
 use super::reproducer::Reproducer;
 use super::suspects::Case;
-use super::trial::Trial;
+use super::trial::GateTrial;
 use crate::folder::{Folder, FolderError, damaged};
 use crate::outcome::SeedResult;
 use crate::sweep::{SweepStop, Swept};
@@ -25,7 +25,7 @@ pub(crate) const FILE: &str = "gate.json";
 #[derive(Debug, Default)]
 pub(super) struct Evidence {
     pub(super) pairs: BTreeMap<u64, Pair>,
-    pub(super) trials: BTreeMap<(u64, Side), Trial>,
+    pub(super) trials: BTreeMap<(u64, Side), GateTrial>,
     /// By the seed of their plan, and their mark.
     pub(super) reproducers: BTreeMap<(u64, Mark), Reproducer>,
     /// The plans of the changes, by seed.
@@ -49,7 +49,7 @@ impl Confirmed {
 
 impl Evidence {
     /// The regression that a trial of this seed's plan has confirmed.
-    pub(super) fn regression<'a>(&self, seed: u64, trial: &'a Trial) -> Option<&'a Mark> {
+    pub(super) fn regression<'a>(&self, seed: u64, trial: &'a GateTrial) -> Option<&'a Mark> {
         let test = trial.confirmed().filter(|test| test.side == Side::Patched)?;
         (!self.pairs[&seed].is_blind_spot(&test.mark)).then_some(&test.mark)
     }
@@ -60,7 +60,7 @@ impl Evidence {
 
     /// The trials that count, and what they have confirmed. A trial that an earlier one made needless does not count,
     /// because whether it ran depends on the threads.
-    pub(super) fn counted_trials(&self) -> (Vec<(u64, &Trial)>, Confirmed) {
+    pub(super) fn counted_trials(&self) -> (Vec<(u64, &GateTrial)>, Confirmed) {
         let mut counted = Vec::new();
         let mut confirmed = Confirmed::default();
         for (&(seed, side), trial) in &self.trials {
@@ -104,7 +104,7 @@ impl Evidence {
     }
 
     pub(super) fn write(&self, folder: &Folder) -> Result<(), FolderError> {
-        let trial = |((seed, side), trial): (&(u64, Side), &Trial)| json!({ "seed": seed.to_string(), "side": side.word(), "trial": trial.to_json() });
+        let trial = |((seed, side), trial): (&(u64, Side), &GateTrial)| json!({ "seed": seed.to_string(), "side": side.word(), "trial": trial.to_json() });
         let reproducer = |((seed, _), it): (&(u64, Mark), &Reproducer)| json!({ "seed": seed.to_string(), "reproducer": it.to_json() });
         let plan =
             |(seed, plan): (&u64, &Scenario)| json!({ "seed": seed.to_string(), "scenario": plan.to_json() });
@@ -126,7 +126,7 @@ impl Evidence {
             let seed = |entry: &Value| entry["seed"].as_str()?.parse::<u64>().ok();
             for entry in value["trials"].as_array()? {
                 let key = (seed(entry)?, Side::from_json(&entry["side"])?);
-                self.trials.insert(key, Trial::from_json(&entry["trial"])?);
+                self.trials.insert(key, GateTrial::from_json(&entry["trial"])?);
             }
             for entry in value["reproducers"].as_array()? {
                 let reproducer = Reproducer::from_json(&entry["reproducer"])?;

@@ -212,8 +212,10 @@ impl GateReport<'_> {
             Basis::Sweep(counts) => format!("over all seeds: {counts}; first in seed {seed}"),
         });
         lines.extend(self.reproduction(change, self.has_files));
-        let divergence = change.reproducer.iter().filter(|_| has_divergence).flat_map(|it| &it.divergence);
-        lines.extend(divergence.filter(|line| !line.is_empty()).map(|line| format!("│ {line}")));
+        if has_divergence {
+            let divergence = change.reproducer.iter().flat_map(|it| &it.divergence);
+            lines.extend(divergence.filter(|line| !line.is_empty()).map(|line| format!("│ {line}")));
+        }
         lines
     }
 
@@ -417,9 +419,9 @@ fn title(change: &Change) -> String {
         _ => "",
     };
     // A grave mark is the text of its finding, with placeholders for names and numbers.
-    let mark = match first_line(change.text()).filter(|_| change.mark.is_grave()) {
-        Some(text) => format!("{}: {text}", change.mark.short_name()),
-        None => change.mark.to_string(),
+    let mark = match first_line(change.text()) {
+        Some(text) if change.mark.is_grave() => format!("{}: {text}", change.mark.short_name()),
+        _ => change.mark.to_string(),
     };
     format!("{} {}: {how}{mark}", change.kind.word(), change.number)
 }

@@ -90,9 +90,11 @@ impl Builds {
         added.extend(pair.differences.iter().rev().map(|it| Mark::Difference(it.kind())));
         let Some(mark) = added.iter().find(|mark| wanted.is_none_or(|name| mark.is_named(name))) else {
             let added: Vec<String> = added.iter().map(ToString::to_string).collect();
-            return Err(match wanted.filter(|_| !added.is_empty()) {
-                Some(wanted) => Unshrinkable::NoSuchMark { wanted: wanted.to_owned(), added },
-                None => Unshrinkable::NoDifference(seed),
+            return Err(match wanted {
+                Some(wanted) if !added.is_empty() => {
+                    Unshrinkable::NoSuchMark { wanted: wanted.to_owned(), added }
+                }
+                _ => Unshrinkable::NoDifference(seed),
             });
         };
         let plan = pair.cut_for(mark).map(|(cut, _)| cut.apply(&plan)).unwrap_or(plan);

@@ -15,7 +15,7 @@ use super::mark::Side;
 use super::pair::Pair;
 use super::reproducer::Reproducer;
 use super::suspects::{Case, Suspects};
-use super::trial::Trial;
+use super::trial::GateTrial;
 use super::{Gate, GateError, GateProgress, Gated};
 use crate::folder::{Folder, FolderError};
 use crate::outcome::{RunConclusion, SeedResult};
@@ -115,7 +115,7 @@ enum Job {
 enum Done {
     /// The patched build's result, with its pair.
     Pair(Box<SeedResult>),
-    Trial(Case, Trial),
+    Trial(Case, GateTrial),
 }
 
 impl Job {
@@ -126,7 +126,7 @@ impl Job {
                 Some(Done::Pair(Box::new(bench.examine(&plan(gate, bench, seed), seed, go_on)?)))
             }
             Job::Trial(case, pair) => {
-                let trial = Trial::run(bench, &plan(gate, bench, case.seed), &case, &pair, go_on)?;
+                let trial = GateTrial::run(bench, &plan(gate, bench, case.seed), &case, &pair, go_on)?;
                 Some(Done::Trial(case, trial))
             }
         }
@@ -228,7 +228,7 @@ impl Search<'_, '_, '_> {
         }
     }
 
-    fn take_trial(&mut self, case: &Case, trial: Trial) {
+    fn take_trial(&mut self, case: &Case, trial: GateTrial) {
         if let Some(mark) = self.evidence.regression(case.seed, &trial) {
             (self.progress)(GateProgress::Confirmed(mark), self.clock.timer.elapsed());
         }

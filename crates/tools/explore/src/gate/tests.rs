@@ -44,7 +44,8 @@ impl Bench for Invented<'_> {
     fn run(
         &self,
         side: Side,
-        (plan, seed): (&Scenario, u64),
+        plan: &Scenario,
+        seed: u64,
         _: Option<&Transcript>,
         _: &dyn Fn() -> bool,
     ) -> Option<Run> {
@@ -232,11 +233,12 @@ impl Bench for Aborting<'_> {
     fn run(
         &self,
         side: Side,
-        run: (&Scenario, u64),
+        plan: &Scenario,
+        seed: u64,
         _: Option<&Transcript>,
         go_on: &dyn Fn() -> bool,
     ) -> Option<Run> {
-        self.1.run(side, run, None, go_on).filter(|_| run.0.seed != Some(self.0))
+        self.1.run(side, plan, seed, None, go_on).filter(|_| plan.seed != Some(self.0))
     }
 }
 

@@ -34,7 +34,7 @@ const MOST_STRAYS: usize = 2;
 
 /// The tests of one case.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Trial {
+pub(super) struct GateTrial {
     /// Only the last one can be confirmed.
     pub(super) tests: Vec<Test>,
     /// The grave marks of the base's runs.
@@ -56,7 +56,7 @@ pub(super) struct Test {
     pub(super) is_cut: bool,
 }
 
-impl Trial {
+impl GateTrial {
     /// Tests the marks of a case until one is confirmed. `first` is its pair. `None` if a run was aborted.
     pub(super) fn run(
         bench: &dyn Bench,
@@ -64,7 +64,7 @@ impl Trial {
         case: &Case,
         first: &Pair,
         go_on: &dyn Fn() -> bool,
-    ) -> Option<Trial> {
+    ) -> Option<GateTrial> {
         let runs_of = |plan: Scenario, pair: &Pair, is_cut| {
             let known = vec![[Some(pair.patched.clone()), Some(pair.base.clone())]];
             Runs { bench, plan, is_cut, seed: case.seed, go_on, known }
@@ -87,7 +87,7 @@ impl Trial {
             tests.push(runs.test(Side::Patched, &mark, index, runs.known.len())?);
         }
         let of_base = plans.iter().flat_map(|runs| &runs.known).filter_map(|[_, base]| base.as_ref());
-        Some(Trial { tests, of_base: of_base.flat_map(Shown::grave_marks).cloned().collect() })
+        Some(GateTrial { tests, of_base: of_base.flat_map(Shown::grave_marks).cloned().collect() })
     }
 
     pub(super) fn confirmed(&self) -> Option<&Test> {
@@ -112,7 +112,7 @@ impl Trial {
         })
     }
 
-    pub(super) fn from_json(value: &Value) -> Option<Trial> {
+    pub(super) fn from_json(value: &Value) -> Option<GateTrial> {
         let test = |value: &Value| {
             Some(Test {
                 side: Side::from_json(&value["side"])?,
@@ -126,7 +126,7 @@ impl Trial {
         };
         let tests: Vec<Test> = value["tests"].as_array()?.iter().map(test).collect::<Option<_>>()?;
         let of_base = value["of_base"].as_array()?.iter().map(Mark::from_json).collect::<Option<_>>()?;
-        (!tests.is_empty()).then_some(Trial { tests, of_base })
+        (!tests.is_empty()).then_some(GateTrial { tests, of_base })
     }
 }
 

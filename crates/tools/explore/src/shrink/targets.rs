@@ -44,8 +44,11 @@ fn fewer_than(target: &Target) -> Vec<Target> {
         rest.remove(index);
         Target::List(rest)
     };
-    let shorter = (0..members.len()).filter(|_| members.len() > 2).map(without);
-    members.iter().cloned().chain(shorter).collect()
+    let mut simpler = members.to_vec();
+    if members.len() > 2 {
+        simpler.extend((0..members.len()).map(without));
+    }
+    simpler
 }
 
 #[cfg(test)]

@@ -19,11 +19,9 @@ fn smaller(scenario: &Scenario) -> Vec<Scenario> {
     let replicas = scenario.cluster.replicas;
     let without_replica =
         (0..replicas).map(|rank| Fewer { masters, replicas, without: Without::Replica(rank) });
-    let without_master = (0..masters).filter(|_| masters > 1).map(|master| Fewer {
-        masters,
-        replicas,
-        without: Without::Master(master),
-    });
+    let removable = if masters > 1 { masters } else { 0 };
+    let without_master =
+        (0..removable).map(|master| Fewer { masters, replicas, without: Without::Master(master) });
     without_replica.chain(without_master).filter_map(|fewer| fewer.of(scenario)).collect()
 }
 

@@ -152,11 +152,11 @@ impl Bitnami<'_> {
             } else {
                 String::new()
             };
-            match variables.own("PASSWORD").filter(|_| !self.allows_empty_password()) {
-                Some(password) => {
+            match variables.own("PASSWORD") {
+                Some(password) if !self.allows_empty_password() => {
                     argv.extend(["--requirepass", password, "--masterauth", password].map(str::to_owned))
                 }
-                None => argv.extend(["--protected-mode", "no"].map(str::to_owned)),
+                _ => argv.extend(["--protected-mode", "no"].map(str::to_owned)),
             }
         } else {
             argv.extend(

@@ -144,7 +144,7 @@ fn no_nodes(project: &Project<'_>, import: &mut Import<'_>) {
     let profiles = import.idle_profiles.clone();
     let Some(service) = project.file.services.first() else { return };
     let lacks_no_file = project.others.iter().all(|it| it.configured.missing.is_none());
-    if let Some(possible) = import.possible_nodes.first().filter(|_| lacks_no_file).cloned() {
+    if lacks_no_file && let Some(possible) = import.possible_nodes.first().cloned() {
         return possible.report(import);
     }
     let Some(other) = project.others.first() else {

@@ -141,17 +141,19 @@ fn play_scripts(containers: &mut [Container<'_>], file: &File, host_lines: &str,
     let mut shared: Vec<(String, Option<String>)> = Vec::new();
     for container in order {
         let start = &mut container.start;
-        for (source, text) in shared.iter().filter(|_| !container.service.waits_for.is_empty()) {
-            for path in mounts::paths_of(&start.mounts, source) {
-                let Some(text) = text else {
-                    start.system.folders.insert(path);
-                    continue;
-                };
-                start
-                    .servers
-                    .iter_mut()
-                    .for_each(|server| _ = server.files.insert(path.clone(), text.clone()));
-                start.system.files.insert(path, text.clone());
+        if !container.service.waits_for.is_empty() {
+            for (source, text) in shared.iter() {
+                for path in mounts::paths_of(&start.mounts, source) {
+                    let Some(text) = text else {
+                        start.system.folders.insert(path);
+                        continue;
+                    };
+                    start
+                        .servers
+                        .iter_mut()
+                        .for_each(|server| _ = server.files.insert(path.clone(), text.clone()));
+                    start.system.files.insert(path, text.clone());
+                }
             }
         }
         trial::play(container, host_lines, import);

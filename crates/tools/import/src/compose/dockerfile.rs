@@ -321,7 +321,9 @@ pub(super) fn run_steps(
         if !text.contains(['>', '\n']) && text.split("&&").flat_map(|part| part.split(';')).all(is_harmless) {
             continue;
         }
-        system.official = system.official.filter(|_| is_known);
+        if !is_known {
+            system.official = None;
+        }
         let folder = working_folder(&image.base, folder);
         let environment = variables.clone();
         let stage =

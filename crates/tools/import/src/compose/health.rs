@@ -44,7 +44,10 @@ pub(super) enum Health {
 pub(super) fn read(service: &TreeNode) -> Option<HealthCheck> {
     let check = service.get("healthcheck")?;
     let text = |key: &str| check.get(key).and_then(plain);
-    let node = check.get("test").filter(|_| text("disable").is_none_or(|it| it != "true"))?;
+    if text("disable").is_some_and(|it| it == "true") {
+        return None;
+    }
+    let node = check.get("test")?;
     let words: Vec<String> = node.elements().iter().filter_map(plain).collect();
     let test = match words.split_first() {
         None => plain(node)?,

@@ -35,7 +35,8 @@ pub(super) fn start(
         },
     };
     words.extend(command.unwrap_or_default());
-    let replaced = program_file("docker-entrypoint.sh", &start, import).filter(|_| entrypoint.is_none());
+    let replaced =
+        if entrypoint.is_none() { program_file("docker-entrypoint.sh", &start, import) } else { None };
     let has_entrypoint = has_entrypoint && replaced.is_none();
     if let Some(path) = replaced {
         if words.is_empty() {
@@ -183,15 +184,17 @@ impl ShellCall<'_> {
         let mut is_text = false;
         while let Some((option, rest)) = operands.split_first().filter(|(first, _)| first.starts_with('-')) {
             operands = rest;
-            for letter in option.chars().filter(|_| !option.starts_with("--")) {
-                match (letter, operands) {
-                    ('c', _) => is_text = true,
-                    ('e' | 'u' | 'f' | 'a', _) => options += &format!("set -{letter}\n"),
-                    ('o', [name, rest @ ..]) => {
-                        options += &format!("set -o {name}\n");
-                        operands = rest;
+            if !option.starts_with("--") {
+                for letter in option.chars() {
+                    match (letter, operands) {
+                        ('c', _) => is_text = true,
+                        ('e' | 'u' | 'f' | 'a', _) => options += &format!("set -{letter}\n"),
+                        ('o', [name, rest @ ..]) => {
+                            options += &format!("set -o {name}\n");
+                            operands = rest;
+                        }
+                        _ => (),
                     }
-                    _ => (),
                 }
             }
         }

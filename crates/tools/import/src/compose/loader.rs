@@ -86,7 +86,7 @@ fn found_files(named: Option<&str>, place: TextRange, import: &mut Import<'_>) -
         import.error(code::NOT_COMPOSE, place, "this folder has no compose file").help(help);
         return None;
     };
-    let changes = existing(OVERRIDE_FILES).filter(|_| MAIN_FILES.contains(&main));
+    let changes = if MAIN_FILES.contains(&main) { existing(OVERRIDE_FILES) } else { None };
     Some([main].into_iter().chain(changes).map(str::to_owned).collect())
 }
 
@@ -243,9 +243,11 @@ fn combine(
         shapes::check(&mut whole, &shapes::FILE, "", import)?;
         merge::expand_short_forms(&mut whole);
     }
-    for service in children(child(&mut whole, "services")).filter(|_| !folder.is_empty()) {
-        if let Some(build) = child(service, "build").filter(|build| build.get("context").is_none()) {
-            *build = build.with("context", &base.join("."));
+    if !folder.is_empty() {
+        for service in children(child(&mut whole, "services")) {
+            if let Some(build) = child(service, "build").filter(|build| build.get("context").is_none()) {
+                *build = build.with("context", &base.join("."));
+            }
         }
     }
     Some(whole)

@@ -286,7 +286,7 @@ fn in_networks(file: &File, owners: &[(&Service, u32)], import: &mut Import<'_>)
     let mut namespaces = Vec::new();
     for ((service, number), own) in owners.iter().zip(memberships.iter()) {
         let network = main(own)?;
-        let given = fixed(service, network).filter(|_| *number == 1);
+        let given = if *number == 1 { fixed(service, network) } else { None };
         let address = match given {
             Some((address, place)) => {
                 check(network, address, place, import);

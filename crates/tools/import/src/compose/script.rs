@@ -142,7 +142,10 @@ pub(super) fn first_line(dialect: Option<Dialect>) -> String {
 
 /// The `#!` line of a script, which may be empty, and the rest.
 pub(super) fn parts(text: &str) -> (&str, &str) {
-    text.split_at(text.find('\n').filter(|_| text.starts_with("#!")).map_or(0, |end| end + 1))
+    match text.find('\n') {
+        Some(end) if text.starts_with("#!") => text.split_at(end + 1),
+        _ => ("", text),
+    }
 }
 
 /// The script with commands before its first one.

@@ -287,26 +287,27 @@ impl Project<'_> {
                 );
             }
             // Replicas may share a range of ports.
-            for port in
-                container.service.ports.iter().filter(|_| !is_on_host && container.service.replicas == 1)
-            {
-                let Some((other, address)) = taken.insert(port.published, (&container.name, port.address))
-                else {
-                    continue;
-                };
-                if other != container.name
-                    && (address.is_none() || port.address.is_none() || address == port.address)
-                {
-                    let message = format!(
-                        "\"{}\" cannot start: \"{other}\" publishes port {} already",
-                        container.name, port.published
-                    );
-                    refuse(
-                        container.service.place,
-                        message,
-                        "give each service its own ports of the machine",
-                        import,
-                    );
+            if !is_on_host && container.service.replicas == 1 {
+                for port in &container.service.ports {
+                    let Some((other, address)) =
+                        taken.insert(port.published, (&container.name, port.address))
+                    else {
+                        continue;
+                    };
+                    if other != container.name
+                        && (address.is_none() || port.address.is_none() || address == port.address)
+                    {
+                        let message = format!(
+                            "\"{}\" cannot start: \"{other}\" publishes port {} already",
+                            container.name, port.published
+                        );
+                        refuse(
+                            container.service.place,
+                            message,
+                            "give each service its own ports of the machine",
+                            import,
+                        );
+                    }
                 }
             }
         }

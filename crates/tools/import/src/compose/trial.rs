@@ -66,9 +66,9 @@ pub(super) fn play(container: &mut Container<'_>, host_lines: &str, import: &mut
         return;
     }
     let failure = || failure(&text, &whole, &rehearsal, &stage, import);
-    let result = match failure().filter(|_| !is_optional) {
-        Some(objection) => Err(objection),
-        None => for_terminal(&text, &rehearsal, &stage),
+    let result = match failure() {
+        Some(objection) if !is_optional => Err(objection),
+        _ => for_terminal(&text, &rehearsal, &stage),
     };
     match result {
         Ok(text) if rehearsal.servers.is_empty() && container.start.servers.is_empty() => {
@@ -165,7 +165,10 @@ fn failure(
         || (script::mentions_server(whole) && rehearsal.servers.is_empty() && rehearsal.calls.is_empty());
     // Lines with a `+` are the trace of `set -x`.
     let mut errors = rehearsal.errors.lines().filter(|line| !line.starts_with('+'));
-    let error = match rehearsal.status().filter(|_| is_undone)? {
+    if !is_undone {
+        return None;
+    }
+    let error = match rehearsal.status()? {
         0 => errors.find(|line| line.ends_with("not found") || line.contains("No such file"))?,
         _ => errors.next_back()?,
     };

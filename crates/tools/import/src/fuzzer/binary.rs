@@ -77,7 +77,10 @@ fn numbers(text: &str) -> Option<(u32, Option<u32>)> {
     let (major, rest) = text.split_at(digits(text));
     let minor = rest.strip_prefix('.').and_then(|minor| minor[..digits(minor)].parse().ok());
     let is_word = rest.starts_with(|letter: char| letter.is_ascii_alphanumeric());
-    Some((major.parse().ok()?, minor)).filter(|_| !is_word)
+    if is_word {
+        return None;
+    }
+    Some((major.parse().ok()?, minor))
 }
 
 #[cfg(test)]

@@ -167,7 +167,7 @@ impl<'s> Texts<'s> {
         let mut changed = Vec::new();
         self.effort.spend(TRIAL_BYTES).ok_or_else(too_many)?;
         for (index, used) in self.scripts.iter().enumerate() {
-            let mut trial = Trial {
+            let mut trial = PlaceholderSearch {
                 used,
                 text: used.script.to_string(),
                 password,
@@ -225,7 +225,7 @@ fn is_code(text: &str) -> bool {
 }
 
 /// The search for a version of one script without one password.
-struct Trial<'a, 's> {
+struct PlaceholderSearch<'a, 's> {
     used: &'a UsedScript<'s>,
     text: String,
     password: &'a str,
@@ -233,7 +233,7 @@ struct Trial<'a, 's> {
     effort: &'a mut Effort,
 }
 
-impl Trial<'_, '_> {
+impl PlaceholderSearch<'_, '_> {
     fn find_replacement(&mut self, is_unique: bool) -> Option<(Script, Uses)> {
         self.effort.spend(self.text.len())?;
         let all = occurrences(&self.text, self.password);

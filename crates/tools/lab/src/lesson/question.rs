@@ -97,7 +97,7 @@ impl ReaderQuestion {
         };
         let is_node = |word: &&str| names.places.iter().any(|name| name.eq_ignore_ascii_case(word));
         // A question that names a node is about this run.
-        let general = || topics::answer(&words).filter(|_| !words.iter().any(is_node));
+        let general = || if words.iter().any(is_node) { None } else { topics::answer(&words) };
         let explained = || meaning(rest).or_else(general).map(ReaderQuestion::Word);
         match first {
             "why" => {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::SyncCause;
-use crate::night::NightMember;
+use crate::incident::IncidentMember;
 use crate::reading::log::TimedStatement;
 use crate::reading::notice::Effect;
 use crate::reading::said::{LogStatement, Trouble};
@@ -35,7 +35,7 @@ pub(super) enum SyncKind {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Clue<'a> {
     pub(super) cause: SyncCause,
-    pub(super) writer: &'a NightMember,
+    pub(super) writer: &'a IncidentMember,
     pub(super) line: &'a TimedStatement,
 }
 
@@ -75,7 +75,7 @@ pub(super) struct Attempts<'a>(Vec<Attempt<'a>>);
 
 impl<'a> Attempts<'a> {
     /// The attempts in the log of a replica.
-    pub(super) fn of_replica(member: &'a NightMember) -> Attempts<'a> {
+    pub(super) fn of_replica(member: &'a IncidentMember) -> Attempts<'a> {
         let mut attempts = Attempts::default();
         let mut asked_ms = None;
         for line in member.moments() {
@@ -109,7 +109,7 @@ impl<'a> Attempts<'a> {
     }
 
     /// The attempts in the log of a master, by the address of the replica.
-    pub(super) fn of_master(member: &'a NightMember) -> BTreeMap<&'a str, Attempts<'a>> {
+    pub(super) fn of_master(member: &'a IncidentMember) -> BTreeMap<&'a str, Attempts<'a>> {
         let mut all: BTreeMap<&str, Attempts<'_>> = BTreeMap::new();
         // The replica of the last request. Lines without an address are about it.
         let mut asking = "";
@@ -141,7 +141,7 @@ impl<'a> Attempts<'a> {
         })
     }
 
-    fn add_of_master(&mut self, writer: &'a NightMember, line: &'a TimedStatement) {
+    fn add_of_master(&mut self, writer: &'a IncidentMember, line: &'a TimedStatement) {
         let at_ms = line.at_ms;
         let has_two_channels = self.open().is_some_and(|attempt| attempt.has_two_channels);
         match &line.said {
@@ -246,7 +246,7 @@ fn is_of_master(said: &LogStatement) -> bool {
 }
 
 /// The address of the replica that a line of a master is about.
-fn replica_of<'a>(master: &'a NightMember, line: &'a TimedStatement, asking: &'a str) -> Option<&'a str> {
+fn replica_of<'a>(master: &'a IncidentMember, line: &'a TimedStatement, asking: &'a str) -> Option<&'a str> {
     let lost = |line: &'a TimedStatement| match &line.said {
         // A closed connection has no address any more, only `client id #4`.
         LogStatement::ReplicaLost(address) => {
@@ -272,7 +272,7 @@ fn replica_of<'a>(master: &'a NightMember, line: &'a TimedStatement, asking: &'a
 
 /// If a master logs that it could not send a snapshot: the line that shows why it had none. Without such a line, the
 /// replica may have closed the connection.
-fn failed_snapshot<'a>(master: &'a NightMember, line: &TimedStatement) -> Option<&'a TimedStatement> {
+fn failed_snapshot<'a>(master: &'a IncidentMember, line: &TimedStatement) -> Option<&'a TimedStatement> {
     if !line.said.is_notice("sync-failed") {
         return None;
     }

@@ -1,6 +1,6 @@
 //! Logs whose clocks differ.
 
-use rcsim_logs::{Certainty, NightExplanation};
+use rcsim_logs::{Certainty, IncidentExplanation};
 
 use super::{Answer, of_files};
 
@@ -55,7 +55,7 @@ fn a_guessed_clock_makes_an_inference_unsure_if_other_clocks_are_off() {
     for (ahead_ms, has_sync, is_doubted) in cases {
         let answer = standstill(ahead_ms, has_sync);
         // Without the node timeout, the fault would be unsure in any case.
-        let faults = NightExplanation::of(&answer.night, Some(5_000)).faults;
+        let faults = IncidentExplanation::of(&answer.night, Some(5_000)).faults;
         let found: Vec<_> = faults.iter().map(|fault| (fault.kind.word(), fault.certainty)).collect();
         let certainty = if is_doubted { Certainty::Unsure } else { Certainty::Likely };
         assert_eq!(found, [("pause", certainty)], "{}", answer.text);

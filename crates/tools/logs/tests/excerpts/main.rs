@@ -10,7 +10,7 @@ mod several_logs;
 mod sync_loops;
 mod wrapped;
 
-use rcsim_logs::{Certainty, Night, NightExplanation, Window, answer, read, report, scenario};
+use rcsim_logs::{Certainty, IncidentExplanation, LoggedIncident, Window, answer, read, report, scenario};
 use rcsim_runner::vocabulary;
 
 /// A text in which `@MM:SS.mmm` stands for a time, and `<a>` to `<c>` for node IDs.
@@ -22,8 +22,8 @@ fn expanded(text: &str) -> String {
 }
 
 struct Answer {
-    night: Night,
-    explanation: NightExplanation,
+    night: LoggedIncident,
+    explanation: IncidentExplanation,
     text: String,
 }
 
@@ -33,8 +33,8 @@ fn of_files(files: &[(&str, &str)]) -> Answer {
     let logs = files.iter().flat_map(|(name, text)| {
         read(name, expanded(text).as_bytes(), Window::default()).expect("it is a log")
     });
-    let night = Night::of(logs.collect());
-    let explanation = NightExplanation::of(&night, None);
+    let night = LoggedIncident::of(logs.collect());
+    let explanation = IncidentExplanation::of(&night, None);
     let (scenario, _) = scenario(&night, &explanation);
     if let Err(diagnostics) = rcsim_scenario::parse(&scenario.to_json(), "night.json", &vocabulary()) {
         panic!("{diagnostics}\n{files:?}");

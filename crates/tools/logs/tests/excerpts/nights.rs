@@ -4,7 +4,7 @@ use std::fs;
 use std::path::PathBuf;
 
 use rcsim_logs::{
-    Certainty, Log, LogError, Night, NightExplanation, Window, comparison, read, report, scenario,
+    Certainty, IncidentExplanation, Log, LogError, LoggedIncident, Window, comparison, read, report, scenario,
 };
 use rcsim_runner::{Options, run, vocabulary};
 
@@ -24,8 +24,8 @@ fn parsed(files: &[(String, String)]) -> Vec<Log> {
 }
 
 /// The faults of a night: what, where, and when.
-fn faults(night: &Night, timeout_ms: Option<i64>) -> Vec<(&'static str, Vec<String>, i64)> {
-    let explanation = NightExplanation::of(night, timeout_ms);
+fn faults(night: &LoggedIncident, timeout_ms: Option<i64>) -> Vec<(&'static str, Vec<String>, i64)> {
+    let explanation = IncidentExplanation::of(night, timeout_ms);
     let names = |nodes: &[usize]| {
         let mut names: Vec<String> = nodes.iter().map(|node| night.members[*node].name.clone()).collect();
         names.sort();
@@ -37,7 +37,7 @@ fn faults(night: &Night, timeout_ms: Option<i64>) -> Vec<(&'static str, Vec<Stri
 /// Checks that an incident is explained by these faults, each with its nodes and its time after the first one.
 #[track_caller]
 fn explains(incident: &str, timeout_ms: Option<i64>, expected: &[(&str, &str, i64)]) {
-    let found = faults(&Night::of(parsed(&logs(incident))), timeout_ms);
+    let found = faults(&LoggedIncident::of(parsed(&logs(incident))), timeout_ms);
     let kinds: Vec<(&str, String)> = found.iter().map(|(kind, nodes, _)| (*kind, nodes.join(" "))).collect();
     let wanted: Vec<(&str, String)> =
         expected.iter().map(|(kind, nodes, _)| (*kind, (*nodes).to_owned())).collect();
@@ -58,8 +58,8 @@ fn a_log_that_breaks_off_while_others_lose_their_connections_is_a_crash() {
 fn a_role_that_follows_only_from_the_last_free_address_is_a_guess() {
     let answer = |chosen: [usize; 3]| {
         let all = logs("crash");
-        let night = Night::of(parsed(&chosen.map(|number| all[number - 1].clone())));
-        report(&night, &NightExplanation::of(&night, None), &[])
+        let night = LoggedIncident::of(parsed(&chosen.map(|number| all[number - 1].clone())));
+        report(&night, &IncidentExplanation::of(&night, None), &[])
     };
     let text = answer([1, 2, 4]);
     assert!(text.contains("node-6e3bc74b  role unknown; perhaps replica of n2"), "{text}");
@@ -83,8 +83,8 @@ fn a_process_that_writes_nothing_while_it_is_missed_stood_still() {
 
 #[test]
 fn a_script_that_runs_for_too_long_is_named() {
-    let night = Night::of(parsed(&logs("script")));
-    let explanation = NightExplanation::of(&night, None);
+    let night = LoggedIncident::of(parsed(&logs("script")));
+    let explanation = IncidentExplanation::of(&night, None);
     let [fault] = &explanation.faults[..] else { panic!("{:?}", explanation.faults) };
     assert_eq!((fault.kind.word(), fault.certainty), ("pause", Certainty::Said));
 }
@@ -96,7 +96,7 @@ fn nodes_that_go_on_without_the_majority_were_cut_off() {
 
 #[test]
 fn a_wrong_clock_is_set_right_by_what_several_nodes_saw() {
-    let night = Night::of(parsed(&logs("partition")));
+    let night = LoggedIncident::of(parsed(&logs("partition")));
     let ahead: Vec<(&str, i64)> =
         night.members.iter().map(|member| (member.name.as_str(), member.clock.ahead_ms)).collect();
     for (name, ahead_ms) in ahead {
@@ -115,7 +115,7 @@ fn failovers_full_disks_and_lost_masters_are_told_apart() {
 #[test]
 fn without_the_log_of_the_node_the_answer_is_unsure_and_says_what_else_fits() {
     let files: Vec<_> = logs("crash").into_iter().filter(|(name, _)| !name.ends_with("n1.log")).collect();
-    let explanation = NightExplanation::of(&Night::of(parsed(&files)), None);
+    let explanation = IncidentExplanation::of(&LoggedIncident::of(parsed(&files)), None);
     let [fault] = &explanation.faults[..] else { panic!("{:?}", explanation.faults) };
     assert_eq!((fault.kind.word(), fault.certainty), ("crash", Certainty::Unsure));
     assert!(!fault.or.is_empty());
@@ -124,7 +124,7 @@ fn without_the_log_of_the_node_the_answer_is_unsure_and_says_what_else_fits() {
 #[test]
 fn one_file_with_all_nodes_and_rotated_files_tell_the_same() {
     let files = logs("crash");
-    let expected = faults(&Night::of(parsed(&files)), None);
+    let expected = faults(&LoggedIncident::of(parsed(&files)), None);
     let line = |name: &str, line: &str| {
         let name = name.rsplit('/').next().unwrap_or_default().trim_end_matches(".log");
         format!("{name}  | {line}\r\n")
@@ -136,7 +136,7 @@ fn one_file_with_all_nodes_and_rotated_files_tell_the_same() {
         lines
     });
     let all: String = lines.collect();
-    let together = Night::of(parsed(&[("all.log".to_owned(), all)]));
+    let together = LoggedIncident::of(parsed(&[("all.log".to_owned(), all)]));
     assert_eq!(faults(&together, None), expected);
 
     let halves = files.iter().flat_map(|(name, text)| {
@@ -144,14 +144,14 @@ fn one_file_with_all_nodes_and_rotated_files_tell_the_same() {
         let (first, second) = lines.split_at(lines.len() / 2);
         [(format!("{name}.1"), first.concat()), (name.clone(), second.concat())]
     });
-    let rotated = Night::of(parsed(&halves.collect::<Vec<_>>()));
+    let rotated = LoggedIncident::of(parsed(&halves.collect::<Vec<_>>()));
     assert_eq!(faults(&rotated, None), expected);
 }
 
 #[test]
 fn log_and_simulation_agree_on_the_promotion() {
-    let night = Night::of(parsed(&logs("crash")));
-    let (written, _) = scenario(&night, &NightExplanation::of(&night, None));
+    let night = LoggedIncident::of(parsed(&logs("crash")));
+    let (written, _) = scenario(&night, &IncidentExplanation::of(&night, None));
     let read = rcsim_scenario::parse(&written.to_json(), "night.json", &vocabulary());
     let read = read.unwrap_or_else(|diagnostics| panic!("{diagnostics}"));
     assert_eq!(read, written);
@@ -168,8 +168,8 @@ fn log_and_simulation_agree_on_the_promotion() {
 fn every_incident_becomes_a_scenario_that_can_be_run() {
     for incident in ["crash", "planned-restarts", "pause", "script", "partition", "failover", "disk", "link"]
     {
-        let night = Night::of(parsed(&logs(incident)));
-        let explanation = NightExplanation::of(&night, None);
+        let night = LoggedIncident::of(parsed(&logs(incident)));
+        let explanation = IncidentExplanation::of(&night, None);
         let (scenario, assumed) = scenario(&night, &explanation);
         let read = rcsim_scenario::parse(&scenario.to_json(), incident, &vocabulary());
         assert!(read.is_ok(), "{incident}: {read:?}");
@@ -191,8 +191,8 @@ fn what_is_no_log_is_refused_with_what_to_bring() {
 /// The partitions of a night: its sides, the main one last, and when it began and was over after the first one began.
 #[track_caller]
 fn partitions(incident: &str) -> Vec<(Vec<String>, i64, i64)> {
-    let night = Night::of(parsed(&logs(incident)));
-    let faults = NightExplanation::of(&night, Some(2_000)).faults;
+    let night = LoggedIncident::of(parsed(&logs(incident)));
+    let faults = IncidentExplanation::of(&night, Some(2_000)).faults;
     let side = |side: &Vec<usize>| {
         side.iter().map(|node| night.members[*node].name.as_str()).collect::<Vec<_>>().join(" ")
     };
@@ -222,7 +222,8 @@ fn are_partitions(incident: &str, sides: &[&str], times_ms: &[(i64, i64)]) {
 fn a_network_in_three_parts_is_not_three_processes_that_stand_still() {
     are_partitions("three-ways", &["n1 n4", "n2 n5", "n3 n6"], &[(0, 6_160)]);
     // Only the masters must have been apart.
-    let [fault] = &NightExplanation::of(&Night::of(parsed(&logs("three-ways"))), None).faults[..] else {
+    let [fault] = &IncidentExplanation::of(&LoggedIncident::of(parsed(&logs("three-ways"))), None).faults[..]
+    else {
         panic!()
     };
     assert_eq!(fault.certainty, Certainty::Unsure);
@@ -247,8 +248,8 @@ fn a_replica_that_says_nothing_on_its_return_stood_still() {
 
 #[test]
 fn a_partition_in_three_parts_becomes_one_in_the_scenario() {
-    let night = Night::of(parsed(&logs("three-ways")));
-    let (scenario, _) = scenario(&night, &NightExplanation::of(&night, Some(2_000)));
+    let night = LoggedIncident::of(parsed(&logs("three-ways")));
+    let (scenario, _) = scenario(&night, &IncidentExplanation::of(&night, Some(2_000)));
     let [entry] = &scenario.timeline[..] else { panic!("{:?}", scenario.timeline) };
     let rcsim_scenario::Action::Partition { groups, .. } = &entry.action else { panic!("{entry:?}") };
     assert_eq!(groups.len(), 3);

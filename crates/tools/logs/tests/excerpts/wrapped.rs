@@ -1,6 +1,6 @@
 //! Log lines that a terminal, a pager or a mail has wrapped.
 
-use rcsim_logs::{Night, NightExplanation, Window, read, report};
+use rcsim_logs::{IncidentExplanation, LoggedIncident, Window, read, report};
 
 use super::{expanded, of};
 
@@ -17,8 +17,8 @@ const LOG: &str = "1:M @00:00.000 * Node configuration loaded, I'm <a>
     1:S @00:07.002 # Error condition on socket for SYNC: No route to host";
 
 fn answer(text: &str) -> String {
-    let night = Night::of(read("db.log", text.as_bytes(), Window::default()).expect("it is a log"));
-    report(&night, &NightExplanation::of(&night, None), &[])
+    let night = LoggedIncident::of(read("db.log", text.as_bytes(), Window::default()).expect("it is a log"));
+    report(&night, &IncidentExplanation::of(&night, None), &[])
 }
 
 fn cut_at(column: usize, line: &str) -> Vec<String> {

@@ -6,7 +6,7 @@
 
 use rcsim_observe::{Event, Impact, Place, Summary};
 
-use super::{Harm, Outcome, Reruns, Suspect};
+use super::{Harm, RerunOutcome, Reruns, Suspect};
 
 /// The sample of other seeds ends when so many have the harm, or fewer if all of them have it. An entry without any
 /// effect then passes for a cause in less than 1 % of the cases.
@@ -69,21 +69,26 @@ impl<'r> Trials<'r> {
     }
 
     /// Repeats the run with its own seed. A harm that is gone or smaller is not confirmed yet.
-    pub(super) fn try_without(&mut self, omission: &Omission<'_>) -> Outcome {
+    pub(super) fn try_without(&mut self, omission: &Omission<'_>) -> RerunOutcome {
         if self.runs_left == 0 {
-            return Outcome::NotTried;
+            return RerunOutcome::NotTried;
         }
         let measure = &self.harm.measure;
         match self.run_without(omission, 0).and_then(|run| measure.of(&run)) {
-            None => Outcome::NotJudged,
-            Some(left) if left <= self.amount - measure.noise(self.amount) => Outcome::Unconfirmed(left),
-            Some(_) => Outcome::Remains,
+            None => RerunOutcome::NotJudged,
+            Some(left) if left <= self.amount - measure.noise(self.amount) => RerunOutcome::Unconfirmed(left),
+            Some(_) => RerunOutcome::Remains,
         }
     }
 
     /// Checks such an outcome with other seeds. `waiting` is the number of outcomes that need this, including this one.
-    pub(super) fn confirm(&mut self, omission: &Omission<'_>, outcome: Outcome, waiting: usize) -> Outcome {
-        let Outcome::Unconfirmed(left) = outcome else { return outcome };
+    pub(super) fn confirm(
+        &mut self,
+        omission: &Omission<'_>,
+        outcome: RerunOutcome,
+        waiting: usize,
+    ) -> RerunOutcome {
+        let RerunOutcome::Unconfirmed(left) = outcome else { return outcome };
         let mut seeds = self.sample(waiting);
         let hits_needed = if seeds.iter().all(|seed| seed.has_harm) { HITS_IN_A_ROW } else { HITS };
         // Luck shows soonest in the seeds that had the harm, and only those can show that it gets smaller.
@@ -96,7 +101,7 @@ impl<'r> Trials<'r> {
             }
             match self.agrees(omission, seed, left) {
                 Some(true) => agreeing.push(seed),
-                Some(false) => return Outcome::Luck,
+                Some(false) => return RerunOutcome::Luck,
                 None => {}
             }
         }
@@ -104,8 +109,8 @@ impl<'r> Trials<'r> {
         let is_confirmed = agreeing.len() >= FEWEST_SEEDS && (omission.is_recorded || hits >= hits_needed);
         match left {
             _ if !is_confirmed => outcome,
-            0 => Outcome::Gone,
-            _ => Outcome::Smaller(left),
+            0 => RerunOutcome::Gone,
+            _ => RerunOutcome::Smaller(left),
         }
     }
 

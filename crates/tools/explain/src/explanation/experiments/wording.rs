@@ -6,7 +6,7 @@ use rcsim_protocol::phrases::{counted, enumerated};
 use serde_json::{Value, json};
 
 use super::trials::Odds;
-use super::{Experiments, Outcome, Single};
+use super::{Experiments, RerunOutcome, Single};
 use crate::explanation::cause::Cause;
 use crate::explanation::worst::quotes::few;
 
@@ -25,7 +25,7 @@ impl Experiments<'_> {
         let seeds = self.odds.map(|odds| format!(" with {} seeds", odds.seeds + 1)).unwrap_or_default();
         let tested =
             (!results.is_empty()).then(|| format!("tested by reruns{seeds}: {}", results.join("; ")));
-        let untried = self.ids(&|single| single.outcome == Outcome::NotTried).map(|ids| {
+        let untried = self.ids(&|single| single.outcome == RerunOutcome::NotTried).map(|ids| {
             format!(
                 "not tested: {}, beyond the budget of {} (--reruns)",
                 few(&ids),
@@ -40,13 +40,13 @@ impl Experiments<'_> {
 
     /// One object for each suspect, and one for the rerun without several.
     pub(in crate::explanation) fn to_json(&self) -> Vec<Value> {
-        let object = |set: &[usize], outcome: Outcome| {
+        let object = |set: &[usize], outcome: RerunOutcome| {
             let harm = match outcome {
-                Outcome::Gone => "gone",
-                Outcome::Smaller(_) => "smaller",
-                Outcome::Remains | Outcome::Luck => "remains",
-                Outcome::NotJudged | Outcome::Unconfirmed(_) => "not-judged",
-                Outcome::NotTried => "not-tried",
+                RerunOutcome::Gone => "gone",
+                RerunOutcome::Smaller(_) => "smaller",
+                RerunOutcome::Remains | RerunOutcome::Luck => "remains",
+                RerunOutcome::NotJudged | RerunOutcome::Unconfirmed(_) => "not-judged",
+                RerunOutcome::NotTried => "not-tried",
             };
             let entries = set.iter().flat_map(|index| &self.singles[*index].suspect.entries);
             json!({ "without": Vec::from_iter(entries), "harm": harm })
@@ -56,7 +56,7 @@ impl Experiments<'_> {
     }
 
     fn necessary(&self, told: &Cause) -> Option<String> {
-        let gone = self.singles.iter().filter(|single| single.outcome == Outcome::Gone);
+        let gone = self.singles.iter().filter(|single| single.outcome == RerunOutcome::Gone);
         let needed = Vec::from_iter(gone.map(|single| single.described(told)));
         (!needed.is_empty())
             .then(|| format!("this does not happen without {}", needed.join(", nor without ")))
@@ -68,23 +68,23 @@ impl Experiments<'_> {
         let all = if ids.len() == 2 { "both" } else { "all" };
         let condition = format!("if {} are {all} left out", few(&ids));
         Some(match joint.outcome {
-            Outcome::Gone => format!("this does not happen {condition}"),
-            Outcome::Smaller(left) => {
+            RerunOutcome::Gone => format!("this does not happen {condition}"),
+            RerunOutcome::Smaller(left) => {
                 let from = self.measure.in_words(self.amount);
                 format!("it shrinks from {from} to {} {condition}", self.measure.in_words(left))
             }
-            Outcome::Remains => format!("it still happens {condition}"),
-            Outcome::Luck => format!("it still happens with other seeds {condition}"),
-            Outcome::Unconfirmed(0) => format!("with this seed, it does not happen {condition}"),
-            Outcome::Unconfirmed(_) => format!("with this seed, it shrinks {condition}"),
-            Outcome::NotJudged | Outcome::NotTried => format!("it cannot be judged {condition}"),
+            RerunOutcome::Remains => format!("it still happens {condition}"),
+            RerunOutcome::Luck => format!("it still happens with other seeds {condition}"),
+            RerunOutcome::Unconfirmed(0) => format!("with this seed, it does not happen {condition}"),
+            RerunOutcome::Unconfirmed(_) => format!("with this seed, it shrinks {condition}"),
+            RerunOutcome::NotJudged | RerunOutcome::NotTried => format!("it cannot be judged {condition}"),
         })
     }
 
     fn reductions(&self, told: &Cause) -> Option<String> {
         let mut smaller = Vec::new();
         for single in &self.singles {
-            if let Outcome::Smaller(left) = single.outcome {
+            if let RerunOutcome::Smaller(left) = single.outcome {
                 smaller.push((left, single.described(told)));
             }
         }
@@ -100,16 +100,17 @@ impl Experiments<'_> {
 
     /// The entries that the harm does not need, and those of which that cannot be told.
     fn unneeded(&self) -> Vec<String> {
-        let clause = |start: &str, is_meant: fn(Outcome) -> bool| {
+        let clause = |start: &str, is_meant: fn(RerunOutcome) -> bool| {
             // A node stays down without its restart, so the same harm then says nothing about that restart.
             let ids =
                 self.ids(&|single| is_meant(single.outcome) && single.last.kind != ActionKind::Restart)?;
             let any = if ids.len() > 1 { "any one of " } else { "" };
             Some(format!("{start} without {any}{}", few(&ids)))
         };
-        let remains =
-            clause("it still happens", |outcome| matches!(outcome, Outcome::Remains | Outcome::Luck));
-        let unjudged = clause("it cannot be judged", |outcome| outcome == Outcome::NotJudged);
+        let remains = clause("it still happens", |outcome| {
+            matches!(outcome, RerunOutcome::Remains | RerunOutcome::Luck)
+        });
+        let unjudged = clause("it cannot be judged", |outcome| outcome == RerunOutcome::NotJudged);
         remains.into_iter().chain(unjudged).collect()
     }
 
@@ -132,7 +133,7 @@ impl Experiments<'_> {
     }
 
     fn doubts(&self) -> Option<String> {
-        let ids = self.ids(&|single| matches!(single.outcome, Outcome::Unconfirmed(_)))?;
+        let ids = self.ids(&|single| matches!(single.outcome, RerunOutcome::Unconfirmed(_)))?;
         let any = if ids.len() > 1 { "any one of " } else { "" };
         let why = match self.odds {
             Some(odds) if odds.hits < odds.seeds => "too few other seeds have it",

@@ -132,43 +132,16 @@ impl Obstacle<'_> {
                 format!("{name} replicates {}, and does not suspect it", node(master))
             }
             Obstacle::MasterAway { master, stop, back } => master_away(replica, *master, *stop, *back),
-            Obstacle::FewSuspicions { master, doubters } => {
-                let (who, of) = (named(doubters, &names), node(master));
-                format!("only {who} suspected {of} (PFAIL), and no majority of the masters marked it FAIL")
-            }
+            Obstacle::FewSuspicions { master, doubters } => few_suspicions(replica, *master, doubters),
             Obstacle::NeverMarked(master) => {
                 format!("{name} suspected its master {0} (PFAIL), but no node marked {0} FAIL", node(master))
             }
-            Obstacle::TrustedBy { master, voters } => {
-                let (who, of) = (nodes(replica, voters), node(master));
-                format!("{who} did not suspect {of}, and FAIL needs a majority of the masters")
-            }
+            Obstacle::TrustedBy { master, voters } => trusted_by(replica, *master, voters),
             Obstacle::FailUnheard { master, marked } => {
                 format!("{} was marked FAIL at {}, but {name} did not hear of it", node(master), time(marked))
             }
-            Obstacle::NoMajority(it) if it.voters.len() == 1 => {
-                format!("only masters vote, and {} was the only master", node(&it.voters[0].0))
-            }
-            Obstacle::NoMajority(it) => format!(
-                "no majority of the masters was left: at {} {name} could reach {} of the {} masters with slots, and a failover needs {}{}",
-                run.time(it.at_ns),
-                it.reachable(),
-                it.voters.len(),
-                it.needed(),
-                absences(replica, it, &it.absent())
-            ),
-            Obstacle::Unsynced { master, since } => {
-                let what = match run.records[*since].event {
-                    Event::Reconfigured { .. } => format!("became a replica of {}", node(master)),
-                    Event::Started { .. } => "was started".to_owned(),
-                    _ => "lost its replication link".to_owned(),
-                };
-                format!(
-                    "{name} {what} at {}, and has not finished a sync with {} since",
-                    time(since),
-                    node(master)
-                )
-            }
+            Obstacle::NoMajority(electorate) => no_majority(replica, electorate),
+            Obstacle::Unsynced { master, since } => unsynced(replica, *master, *since),
             Obstacle::Password { master, mismatch } => {
                 let of = node(master);
                 format!("{of} refuses to sync with {name}: {}", links::passwords(*mismatch, &name, &of))
@@ -180,32 +153,26 @@ impl Obstacle<'_> {
                 format!("{name} had scheduled its election for {}", run.time(*due_ns))
             }
             Obstacle::FewVotes { started, epoch, votes, needed, refusals } => {
-                let (at, needed) =
-                    (time(started), needed.map(|it| format!(" of the {it} needed")).unwrap_or_default());
+                let at = time(started);
+                let needed = needed.map(|it| format!(" of the {it} needed")).unwrap_or_default();
                 let asked =
                     format!("{name} asked for votes in epoch {epoch} at {at}, and got {votes}{needed}");
                 return [vec![asked], text::decided(run, refusals)].concat();
             }
             Obstacle::SilentVoters { electorate, voters, .. } => {
-                let (who, why) = (nodes(replica, voters), absences(replica, electorate, voters));
+                let who = nodes(replica, voters);
+                let why = absences(replica, electorate, voters);
                 format!("no vote of {who} reached {name} in time{why}")
             }
             Obstacle::Rival { winner, master, promotion, cause } => {
-                let (winner, why) = (names.place(*winner), reason_text::promotion(*cause));
+                let winner = names.place(*winner);
+                let why = reason_text::promotion(*cause);
                 format!("{winner} replaced {} at {}: {why}", node(master), time(promotion))
             }
             Obstacle::Outranked { master, winner, own } => winner.why_ahead_of(own, &node(master), &names),
             Obstacle::Unscheduled => format!("{name} had not scheduled an election by then"),
             Obstacle::NotCaughtUp { master, has_paused, offset } => {
-                match (node(master), has_paused, offset) {
-                    (of, _, Some(at)) => {
-                        format!("{of} paused at offset {at}, and the offset of {name} never matched that")
-                    }
-                    (of, true, _) => {
-                        format!("{of} paused its clients, but {name} did not learn at which offset")
-                    }
-                    (of, false, _) => format!("{name} asked {of} to pause its clients, and {of} did not"),
-                }
+                not_caught_up(replica, *master, *has_paused, *offset)
             }
         }]
     }
@@ -227,18 +194,7 @@ impl Obstacle<'_> {
             Obstacle::Down(stop) => Cause::new(format!("the replica of {of}, {name}, was down too"), [])
                 .telling(Link::ReplicaDown)
                 .join(": ", Some(silence::of_stop(run, place, *stop))),
-            Obstacle::NewIdentity(mismatch) => {
-                let Event::IdMismatch { got, .. } = run.records[*mismatch].event else { return None };
-                let is_restart = |it: Execution<'_>| {
-                    it.kind == ActionKind::Restart && run.place_of(got).is_some_and(|got| it.hits(got))
-                };
-                let text = format!(
-                    "another node ID answered at the address of {of}, so {name} dropped that address and did not suspect the old ID"
-                );
-                Cause::new(text, [*mismatch]).telling(Link::NewIdentity).after(
-                    Execution::last(run, run.records[*mismatch].at_ns, &is_restart).map(Execution::cause),
-                )
-            }
+            Obstacle::NewIdentity(mismatch) => new_identity(replica, master, *mismatch)?,
             Obstacle::NoMajority(it) if it.voters.len() == 1 => as_long(None).telling(Link::NoMajority),
             Obstacle::NoMajority(it) => {
                 let reached = it.reachable();
@@ -339,6 +295,88 @@ fn behind_refusal(replica: Replica<'_>, refusal: usize) -> Option<Cause> {
             Execution::last(run, record.at_ns, &is_restart).map(Execution::cause)
         }
         _ => None,
+    }
+}
+
+/// The short wording for a replica that has met another node ID at the address of its master.
+fn new_identity(replica: Replica<'_>, master: Place, mismatch: usize) -> Option<Cause> {
+    let run = replica.run;
+    let name = replica.name();
+    let of = run.names.place(master);
+    let Event::IdMismatch { got, .. } = run.records[mismatch].event else { return None };
+    let is_restart = |it: Execution<'_>| {
+        it.kind == ActionKind::Restart && run.place_of(got).is_some_and(|got| it.hits(got))
+    };
+    let text = format!(
+        "another node ID answered at the address of {of}, so {name} dropped that address and did not suspect the old ID"
+    );
+    Some(
+        Cause::new(text, [mismatch])
+            .telling(Link::NewIdentity)
+            .after(Execution::last(run, run.records[mismatch].at_ns, &is_restart).map(Execution::cause)),
+    )
+}
+
+/// The long wording for a master that too few nodes have suspected.
+fn few_suspicions(replica: Replica<'_>, master: NodeIx, doubters: &[Place]) -> String {
+    let names = replica.names();
+    let who = named(doubters, &names);
+    format!(
+        "only {who} suspected {} (PFAIL), and no majority of the masters marked it FAIL",
+        names.node(master)
+    )
+}
+
+/// The long wording for a master that these voters did not suspect.
+fn trusted_by(replica: Replica<'_>, master: NodeIx, voters: &[NodeIx]) -> String {
+    let who = nodes(replica, voters);
+    format!(
+        "{who} did not suspect {}, and FAIL needs a majority of the masters",
+        replica.names().node(master)
+    )
+}
+
+/// The long wording for a replica that could not reach a majority of the masters.
+fn no_majority(replica: Replica<'_>, electorate: &Electorate) -> String {
+    if let [(only, _)] = electorate.voters[..] {
+        return format!("only masters vote, and {} was the only master", replica.names().node(only));
+    }
+    format!(
+        "no majority of the masters was left: at {} {} could reach {} of the {} masters with slots, and a failover needs {}{}",
+        replica.run.time(electorate.at_ns),
+        replica.name(),
+        electorate.reachable(),
+        electorate.voters.len(),
+        electorate.needed(),
+        absences(replica, electorate, &electorate.absent())
+    )
+}
+
+/// The long wording for a replica that has had no replication link since a record.
+fn unsynced(replica: Replica<'_>, master: NodeIx, since: usize) -> String {
+    let names = replica.names();
+    let master = names.node(master);
+    let what = match replica.run.records[since].event {
+        Event::Reconfigured { .. } => format!("became a replica of {master}"),
+        Event::Started { .. } => "was started".to_owned(),
+        _ => "lost its replication link".to_owned(),
+    };
+    format!(
+        "{} {what} at {}, and has not finished a sync with {master} since",
+        replica.name(),
+        replica.time_of(since)
+    )
+}
+
+/// The long wording for a manual failover in which the replica never reached the offset of its master.
+fn not_caught_up(replica: Replica<'_>, master: NodeIx, has_paused: bool, offset: Option<Offset>) -> String {
+    let name = replica.name();
+    let names = replica.names();
+    let of = names.node(master);
+    match offset {
+        Some(at) => format!("{of} paused at offset {at}, and the offset of {name} never matched that"),
+        None if has_paused => format!("{of} paused its clients, but {name} did not learn at which offset"),
+        None => format!("{name} asked {of} to pause its clients, and {of} did not"),
     }
 }
 

@@ -36,8 +36,10 @@ pub(super) fn of_keys(run: RecordedRun<'_>) -> Option<Incident> {
         matches!(it, Event::Promoted { .. } | Event::Started { .. } | Event::DataLoaded { .. })
     });
     let stop = links::master_of(run, master, at_ns.saturating_sub(1)).and_then(|old| {
-        run.last_at(old, 0..moment.end, ends_process)
-            .filter(|_| Silence::of(run, old, "", at_ns..=at_ns).is_some())
+        let stop = run.last_at(old, 0..moment.end, ends_process)?;
+        // The stop matters only if the old master was still silent at this time.
+        Silence::of(run, old, "", at_ns..=at_ns)?;
+        Some(stop)
     });
     let held_ns = stop.map_or(at_ns, |it| run.records[it].at_ns).saturating_sub(1);
     let moved = moment

@@ -176,7 +176,7 @@ fn manual_failover(run: RecordedRun<'_>) -> Option<Incident> {
     let until_ns = run.records[ended].at_ns;
     let effect = format!("the manual failover of {name} timed out after {}", rounded(until_ns - from_ns));
     let master = links::master_of(run, replica, from_ns)?;
-    let causes = Obstacles::during(run, replica, master, (from_ns, until_ns)).into_iter().collect();
+    let causes = Obstacles::during(run, replica, master, from_ns, until_ns).into_iter().collect();
     let measure = Measure::Events(replica, EventKind::ManualFailoverTimedOut);
     let incident = Incident::new(Severity::Stuck, from_ns, until_ns, effect, measure);
     Some(Incident { places: vec![replica], causes, records: vec![ended], ..incident })

@@ -100,9 +100,8 @@ fn of_downtime(run: RecordedRun<'_>, downtime: &Downtime) -> Option<Incident> {
         .chain([&last])
         .filter(|it| it.cause != DownCause::ClusterDown);
     incident.causes.extend(shards[..1].iter().chain(others).filter_map(|shard| trigger(run, shard)));
-    incident.duration = aftermath(run, downtime, last)
-        .filter(|_| severity == Severity::Outage)
-        .or_else(|| duration(run, last));
+    let after_outage = if severity == Severity::Outage { aftermath(run, downtime, last) } else { None };
+    incident.duration = after_outage.or_else(|| duration(run, last));
     incident.causes.extend(if severity == Severity::Outage {
         later_cause(run, downtime, last)
     } else {

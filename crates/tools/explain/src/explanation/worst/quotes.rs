@@ -94,9 +94,9 @@ impl Execution<'_> {
             || values(self.run).into_iter().flat_map(|it| it.zones.iter().zip(&self.run.names.places));
         let zone = zones().find(|(_, name)| names.contains(name)).and_then(|(zone, _)| zone.as_ref());
         let is_whole = zones().all(|(other, name)| (other.as_ref() == zone) == names.contains(name));
-        match zone.filter(|_| is_whole) {
-            Some(zone) => format!("{} (zone {zone})", few(names)),
-            None => few(names),
+        match zone {
+            Some(zone) if is_whole => format!("{} (zone {zone})", few(names)),
+            _ => few(names),
         }
     }
 }

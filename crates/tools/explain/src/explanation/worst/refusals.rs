@@ -28,8 +28,9 @@ pub(super) fn cluster_down(run: RecordedRun<'_>, place: Place, at_ns: u64) -> Op
         matches!(it, Event::SlotsMoved { to: None, .. } | Event::SlotsMoved { from: None, .. })
     });
     let needs_coverage = run.states.settings(place, at_ns).is_some_and(|it| it.cluster_require_full_coverage);
-    if let Some(&Event::SlotsMoved { to: None, first, cause, .. }) =
-        binding.filter(|_| needs_coverage).map(|it| &run.records[it].event)
+    if needs_coverage
+        && let Some(&Event::SlotsMoved { to: None, first, cause, .. }) =
+            binding.map(|it| &run.records[it].event)
     {
         let text =
             format!("{name} answered CLUSTERDOWN, because slot {first} had no owner in its view{coverage}");

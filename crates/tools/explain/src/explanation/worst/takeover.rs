@@ -132,7 +132,7 @@ impl Vacancy<'_> {
     }
 
     fn obstacle_of(self, replica: Place) -> Option<Cause> {
-        Obstacles::during(self.run, replica, self.master, (self.from_ns, self.until_ns))
+        Obstacles::during(self.run, replica, self.master, self.from_ns, self.until_ns)
     }
 
     /// The times of a failover that met no obstacle.

@@ -1,4 +1,4 @@
-//! Generates a night: a cluster with one or two faults, and the logs that its operator has collected.
+//! Generates an incident: a cluster with one or two faults, and the logs that its operator has collected.
 
 mod troubles;
 
@@ -7,8 +7,8 @@ use serde_json::{Value, json};
 
 use crate::random::pick;
 
-/// A night, as a seed determines it.
-pub(super) struct Night {
+/// An incident, as a seed determines it.
+pub(super) struct GeneratedIncident {
     pub scenario: Value,
     pub nodes: Vec<String>,
     /// The faults, the causes before their ends.
@@ -60,8 +60,8 @@ const KINDS: [&str; 14] = [
     "disk",
 ];
 
-impl Night {
-    pub(super) fn generate(seed: u64) -> Night {
+impl GeneratedIncident {
+    pub(super) fn generate(seed: u64) -> GeneratedIncident {
         let random = &mut Streams::new(seed).stream("night", &[]);
         let (masters, replicas) = pick(random, &[(3, 1), (3, 1), (3, 1), (3, 1), (3, 2), (4, 1), (3, 0)]);
         let timeout_ms = pick(random, &[1_000, 1_000, 2_000, 2_000, 3_000, 5_000]);
@@ -123,7 +123,7 @@ impl Night {
             }
             _ => nodes.clone(),
         };
-        Night { scenario, nodes, faults, logged, is_verbose: random.below(8) == 0, windows_ms }
+        GeneratedIncident { scenario, nodes, faults, logged, is_verbose: random.below(8) == 0, windows_ms }
     }
 }
 

@@ -10,7 +10,7 @@ use crate::reading::said::{IdOrigin, LogStatement};
 
 /// A node of the cluster.
 #[derive(Clone, Debug, Default)]
-pub struct NightMember {
+pub struct IncidentMember {
     /// Its name in the answer and in the scenario.
     pub name: String,
     /// Its IDs.
@@ -25,7 +25,7 @@ pub struct NightMember {
     pub(super) streams: BTreeSet<String>,
 }
 
-impl NightMember {
+impl IncidentMember {
     /// Whether the logs tell where it listens. The default port alone does not, because most hosts use it.
     pub fn has_address(&self) -> bool {
         self.addresses.iter().any(|address| address.contains(':') && address != ":6379")

@@ -38,7 +38,7 @@ pub(super) const KINDS: [&str; 17] = [
 ];
 
 impl Plan<'_> {
-    /// Adds the only incident of a night.
+    /// Adds the only fault of an incident.
     pub(super) fn add_trouble(&mut self, kind: &'static str, random: &mut Stream) {
         let ends = pick(random, &[true, false]);
         match kind {

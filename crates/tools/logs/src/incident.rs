@@ -17,7 +17,7 @@ use crate::reading::speaker::without_rotation;
 use crate::reading::time::{has_year, shift_into_year};
 use crate::reading::unique_names::UniqueNames;
 use crate::syncs;
-pub use member::NightMember;
+pub use member::IncidentMember;
 
 /// A replica connects to a new master, and plans an election after a FAIL, within this time.
 const REACTION_MS: i64 = 1_500;
@@ -38,9 +38,9 @@ struct Following {
 
 /// All that the logs of one cluster say.
 #[derive(Clone, Debug, Default)]
-pub struct Night {
+pub struct LoggedIncident {
     /// The nodes: those with a log first.
-    pub members: Vec<NightMember>,
+    pub members: Vec<IncidentMember>,
     /// The master of each node, by its own log or by that of others.
     masters: Vec<Following>,
     /// Each replica and master that belong together without any guess at an address.
@@ -54,9 +54,9 @@ pub struct Night {
     broken_connections: Vec<(i64, usize, usize)>,
 }
 
-impl Night {
+impl LoggedIncident {
     /// Puts the logs together.
-    pub fn of(mut logs: Vec<Log>) -> Night {
+    pub fn of(mut logs: Vec<Log>) -> LoggedIncident {
         let written = logs.iter().filter(|log| log.lines > 0);
         if let Some(dated_ms) = written.map(Log::first_ms).find(|at_ms| has_year(*at_ms)) {
             let undated = logs.iter_mut().filter(|log| !has_year(log.first_ms()));
@@ -64,16 +64,24 @@ impl Night {
         }
         let mut owned = owners(logs);
         let clocks = clocks::align(&mut owned);
-        let mut members: Vec<NightMember> = owned
+        let mut members: Vec<IncidentMember> = owned
             .into_iter()
             .zip(clocks)
-            .map(|((ids, log), clock)| NightMember { ids, log: Some(log), clock, ..NightMember::default() })
+            .map(|((ids, log), clock)| IncidentMember {
+                ids,
+                log: Some(log),
+                clock,
+                ..IncidentMember::default()
+            })
             .collect();
         let known: BTreeSet<LoggedId> = members.iter().flat_map(|member| member.ids.all.clone()).gather();
-        let mentioned = members.iter().flat_map(NightMember::moments).flat_map(|moment| moment.said.others());
+        let mentioned =
+            members.iter().flat_map(IncidentMember::moments).flat_map(|moment| moment.said.others());
         let strangers: BTreeSet<LoggedId> = mentioned.filter(|id| !known.contains(id)).gather();
-        let stranger =
-            |id| NightMember { ids: OwnIds { all: vec![id], is_guessed: false }, ..NightMember::default() };
+        let stranger = |id| IncidentMember {
+            ids: OwnIds { all: vec![id], is_guessed: false },
+            ..IncidentMember::default()
+        };
         members.extend(strangers.into_iter().map(stranger));
         let ids = members
             .iter()
@@ -84,16 +92,17 @@ impl Night {
             || members.iter().filter_map(|member| member.log.as_ref()).filter(|log| !log.activity.is_empty());
         let span_ms =
             (written().map(Log::first_ms).min().unwrap_or(0), written().map(Log::last_ms).max().unwrap_or(0));
-        let mut night = Night { by_id: ids.gather(), span_ms, members, ..Night::default() };
-        night.note_addresses();
-        night.match_syncs();
-        let guessed_address = night.match_last_address();
-        night.add_refusing_masters();
-        night.add_reconnecting_replicas();
-        name(&mut night.members);
-        night.note_masters(guessed_address.as_ref());
-        night.note_broken_connections();
-        night
+        let mut incident =
+            LoggedIncident { by_id: ids.gather(), span_ms, members, ..LoggedIncident::default() };
+        incident.note_addresses();
+        incident.match_syncs();
+        let guessed_address = incident.match_last_address();
+        incident.add_refusing_masters();
+        incident.add_reconnecting_replicas();
+        name(&mut incident.members);
+        incident.note_masters(guessed_address.as_ref());
+        incident.note_broken_connections();
+        incident
     }
 
     /// The name of the node with an ID. If it is a guess whose ID that is, the ID comes first.
@@ -116,7 +125,10 @@ impl Night {
         let has = |wanted: &str| {
             let mut found =
                 (0..self.members.len()).filter(|index| self.members[*index].addresses.contains(wanted));
-            found.next().filter(|_| found.next().is_none())
+            match (found.next(), found.next()) {
+                (Some(only), None) => Some(only),
+                _ => None,
+            }
         };
         // The port alone is enough if no other host is known to use it. Most hosts use the default port.
         let is_local = ["127.0.0.1", "::1", "localhost"].contains(&host);
@@ -131,12 +143,12 @@ impl Night {
         before.or_else(|| own.next().filter(|first| first.is_old)).map(|following| following.master)
     }
 
-    /// Whether [`Night::master_of`] rests on a guess at whose an address is.
+    /// Whether [`LoggedIncident::master_of`] rests on a guess at whose an address is.
     pub(crate) fn is_master_guessed(&self, member: usize, at_ms: i64) -> bool {
         self.master_of(member, at_ms).is_some_and(|master| !self.sure_pairs.contains(&(member, master)))
     }
 
-    /// Whether [`Night::is_master`] rests on a guess at whose an address is.
+    /// Whether [`LoggedIncident::is_master`] rests on a guess at whose an address is.
     pub(crate) fn is_role_guessed(&self, member: usize) -> bool {
         self.members[member].log.is_none()
             && self.is_master(member, i64::MAX).is_some()
@@ -316,7 +328,10 @@ impl Night {
                     !matches!(later.said, LogStatement::Synced(_)) && !later.said.changes_role()
                 });
                 let failed: BTreeSet<LoggedId> = meanwhile.filter_map(|later| later.said.failed()).gather();
-                let only = failed.first().filter(|_| failed.len() == 1).and_then(|id| self.member(*id));
+                let only = match failed.first() {
+                    Some(id) if failed.len() == 1 => self.member(*id),
+                    _ => None,
+                };
                 Some((member.master_address(moment.at_ms)?.to_owned(), only))
             });
             let mut refusals: Vec<(String, Option<usize>)> = refusals.collect();
@@ -327,7 +342,7 @@ impl Night {
                 }
                 let master =
                     failed.filter(|failed| !self.members[*failed].has_address()).unwrap_or_else(|| {
-                        self.members.push(NightMember::default());
+                        self.members.push(IncidentMember::default());
                         self.members.len() - 1
                     });
                 self.members[master].addresses.insert(address);
@@ -337,7 +352,7 @@ impl Night {
 
     /// Gives a member to each address from which a replica reconnected, unless a known node may be that replica.
     fn add_reconnecting_replicas(&mut self) {
-        let may_be_it = |member: &NightMember| {
+        let may_be_it = |member: &IncidentMember| {
             let mut later = member.moments().iter().skip(1);
             let has_lost_link =
                 later.any(|moment| matches!(moment.said, LogStatement::MasterLost | LogStatement::Starting));
@@ -353,7 +368,8 @@ impl Night {
         let addresses: BTreeSet<String> = reconnections.map(|(address, _)| address.to_owned()).gather();
         for address in addresses {
             if address.contains(':') && self.at_address(&address).is_none() {
-                self.members.push(NightMember { addresses: [address].into(), ..NightMember::default() });
+                self.members
+                    .push(IncidentMember { addresses: [address].into(), ..IncidentMember::default() });
             }
         }
     }
@@ -416,7 +432,7 @@ impl Night {
 }
 
 /// The master of a replica that plans an election: the only node that it saw fail just before.
-fn failed_master(member: &NightMember, at_ms: i64) -> Option<LoggedId> {
+fn failed_master(member: &IncidentMember, at_ms: i64) -> Option<LoggedId> {
     let before = member.between(at_ms - REACTION_MS, at_ms).iter();
     let is_manual = before.clone().any(|moment| matches!(moment.said, LogStatement::FailoverRequested(_)));
     let failed: BTreeSet<LoggedId> = before.filter_map(|moment| moment.said.failed()).gather();
@@ -424,7 +440,7 @@ fn failed_master(member: &NightMember, at_ms: i64) -> Option<LoggedId> {
 }
 
 /// The addresses of a member's masters and replicas.
-fn peer_addresses(member: &NightMember) -> impl Iterator<Item = &String> {
+fn peer_addresses(member: &IncidentMember) -> impl Iterator<Item = &String> {
     member.moments().iter().filter_map(|moment| match &moment.said {
         LogStatement::Connecting(address) | LogStatement::ReplicaAsks(address) => Some(address),
         _ => None,
@@ -432,7 +448,7 @@ fn peer_addresses(member: &NightMember) -> impl Iterator<Item = &String> {
 }
 
 /// The addresses that a member's log gives to the IDs of other nodes.
-fn told_addresses(member: &NightMember) -> impl Iterator<Item = (LoggedId, String)> {
+fn told_addresses(member: &IncidentMember) -> impl Iterator<Item = (LoggedId, String)> {
     member.moments().iter().enumerate().filter_map(|(index, moment)| match &moment.said {
         LogStatement::Moved(id, address) => Some((*id, address.clone())),
         LogStatement::Reconfigured(id) | LogStatement::Migrating(id) => {
@@ -449,7 +465,7 @@ fn told_addresses(member: &NightMember) -> impl Iterator<Item = (LoggedId, Strin
 }
 
 /// Names as people gave them to their files; nodes without a log are called by their ids.
-fn name(members: &mut [NightMember]) {
+fn name(members: &mut [IncidentMember]) {
     let paths: Vec<String> = members
         .iter()
         .map(|member| member.log.as_ref().map_or(String::new(), |log| without_rotation(&log.name).to_owned()))
