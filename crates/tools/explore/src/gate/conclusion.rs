@@ -15,7 +15,7 @@ use super::mark::{Mark, Side, Tier};
 use super::pair::{Counts, Pair};
 use super::reproducer::Reproducer;
 use super::shown::Shown;
-use super::trial::{Test, Trial};
+use super::trial::{GateTrial, Test};
 use crate::coverage::Runs;
 use crate::difference::ChangedReply;
 use crate::outcome::RunConclusion;
@@ -146,7 +146,7 @@ impl Change {
 
     /// Adds its number, its plan and its reproducer.
     fn complete(&mut self, number: usize, evidence: &Evidence) {
-        let cut = evidence.pairs[&self.seed].cut.as_deref().filter(|_| self.is_cut);
+        let cut = if self.is_cut { evidence.pairs[&self.seed].cut.as_deref() } else { None };
         let plan = evidence
             .plans
             .get(&self.seed)
@@ -173,7 +173,7 @@ impl Change {
         }
     }
 
-    fn of_pair(kind: ChangeKind, (seed, pair): (u64, &Pair), mark: &Mark, counts: Counts) -> Change {
+    fn of_pair(kind: ChangeKind, seed: u64, pair: &Pair, mark: &Mark, counts: Counts) -> Change {
         let side = if kind == ChangeKind::Cure { Side::Base } else { Side::Patched };
         let (mark, example, basis) = (mark.clone(), pair.example(side, mark), Basis::Sweep(counts));
         let is_cut = pair.cut_for(&mark).is_some();
@@ -272,7 +272,7 @@ impl Conclusion {
 /// Collects the changes, those with the best evidence first.
 struct Finder<'a> {
     evidence: &'a Evidence,
-    trials: &'a [(u64, &'a Trial)],
+    trials: &'a [(u64, &'a GateTrial)],
     marks: BTreeMap<Mark, Counts>,
     changes: Vec<Change>,
 }
@@ -296,8 +296,8 @@ impl Finder<'_> {
                 |(_, pair): &(&u64, &Pair)| pair.accuses(side, mark) && !self.explains(side, pair, mark);
             let alone: Vec<_> = pairs.iter().filter(is_evidence).collect();
             let opposite = pairs.values().filter(|pair| pair.has_alone(side.other(), mark)).count();
-            if is_more_frequent(side, *counts, (alone.len() as u64, opposite as u64), self.marks.len()) {
-                self.changes.push(Change::of_pair(kind, (*alone[0].0, alone[0].1), mark, *counts));
+            if is_more_frequent(side, *counts, alone.len() as u64, opposite as u64, self.marks.len()) {
+                self.changes.push(Change::of_pair(kind, *alone[0].0, alone[0].1, mark, *counts));
             }
         }
     }
@@ -328,7 +328,7 @@ impl Finder<'_> {
             };
             for mark in pair.runs(Side::Patched).flat_map(Shown::alarming_marks).filter(is_untested) {
                 let counts = self.marks.get(mark).copied().unwrap_or_default();
-                doubts.push(Change::of_pair(kind, (*seed, pair), mark, counts));
+                doubts.push(Change::of_pair(kind, *seed, pair, mark, counts));
             }
         }
         for doubt in doubts {
@@ -407,7 +407,7 @@ fn differences(evidence: &Evidence) -> Vec<(Change, Runs, Divergence)> {
     for (&seed, pair) in evidence.pairs.iter().filter(|(_, pair)| pair.is_compared()) {
         for (kind, first) in BTreeMap::from_iter(pair.differences.iter().map(|it| (it.kind(), it))) {
             let mark = Mark::Difference(kind.clone());
-            let change = Change::of_pair(ChangeKind::Difference, (seed, pair), &mark, Counts::default());
+            let change = Change::of_pair(ChangeKind::Difference, seed, pair, &mark, Counts::default());
             kinds.entry(kind).and_modify(|it| it.1.add(seed)).or_insert((
                 change,
                 Runs::one(seed),

@@ -72,7 +72,8 @@ impl Builds {
     pub fn shrink(
         &self,
         scenario: &Scenario,
-        (wanted, runs): (Option<&str>, u64),
+        wanted: Option<&str>,
+        runs: u64,
         go_on: &dyn Fn() -> bool,
         progress: &mut dyn FnMut(ScenarioSize, u64),
     ) -> Result<Reproducer, Unshrinkable> {
@@ -89,13 +90,15 @@ impl Builds {
         added.extend(pair.differences.iter().rev().map(|it| Mark::Difference(it.kind())));
         let Some(mark) = added.iter().find(|mark| wanted.is_none_or(|name| mark.is_named(name))) else {
             let added: Vec<String> = added.iter().map(ToString::to_string).collect();
-            return Err(match wanted.filter(|_| !added.is_empty()) {
-                Some(wanted) => Unshrinkable::NoSuchMark { wanted: wanted.to_owned(), added },
-                None => Unshrinkable::NoDifference(seed),
+            return Err(match wanted {
+                Some(wanted) if !added.is_empty() => {
+                    Unshrinkable::NoSuchMark { wanted: wanted.to_owned(), added }
+                }
+                _ => Unshrinkable::NoDifference(seed),
             });
         };
         let plan = pair.cut_for(mark).map(|(cut, _)| cut.apply(&plan)).unwrap_or(plan);
-        Reproducer::shrunk(self, plan, (mark, runs), go_on, progress).ok_or(Unshrinkable::Interrupted)
+        Reproducer::shrunk(self, plan, mark, runs, go_on, progress).ok_or(Unshrinkable::Interrupted)
     }
 }
 
@@ -104,7 +107,8 @@ impl Reproducer {
     pub(super) fn shrunk(
         bench: &dyn Bench,
         mut plan: Scenario,
-        (mark, runs): (&Mark, u64),
+        mark: &Mark,
+        runs: u64,
         go_on: &dyn Fn() -> bool,
         progress: &mut dyn FnMut(ScenarioSize, u64),
     ) -> Option<Reproducer> {

@@ -65,7 +65,7 @@ pub(super) fn project(project: &ComposeProject, import: &mut Import<'_>) -> Opti
     }
     import.project_name = project_name(&all, folder, place, import)?;
     import.main_file.clone_from(&files[0]);
-    combine(all, folder, &mut files.iter().map(|path| paths::normalized(path)).collect(), (place, 0), import)
+    combine(all, folder, &mut files.iter().map(|path| paths::normalized(path)).collect(), place, 0, import)
 }
 
 /// The files that Docker reads without `-f`. A file that the user named takes the place of the one that Docker would find.
@@ -86,7 +86,7 @@ fn found_files(named: Option<&str>, place: TextRange, import: &mut Import<'_>) -
         import.error(code::NOT_COMPOSE, place, "this folder has no compose file").help(help);
         return None;
     };
-    let changes = existing(OVERRIDE_FILES).filter(|_| MAIN_FILES.contains(&main));
+    let changes = if MAIN_FILES.contains(&main) { existing(OVERRIDE_FILES) } else { None };
     Some([main].into_iter().chain(changes).map(str::to_owned).collect())
 }
 
@@ -214,7 +214,8 @@ fn combine(
     documents: Vec<TreeNode>,
     folder: &str,
     open: &mut Vec<String>,
-    (place, depth): (TextRange, usize),
+    place: TextRange,
+    depth: usize,
     import: &mut Import<'_>,
 ) -> Option<TreeNode> {
     let base = Base { folder, surroundings: import.surroundings };
@@ -242,9 +243,11 @@ fn combine(
         shapes::check(&mut whole, &shapes::FILE, "", import)?;
         merge::expand_short_forms(&mut whole);
     }
-    for service in children(child(&mut whole, "services")).filter(|_| !folder.is_empty()) {
-        if let Some(build) = child(service, "build").filter(|build| build.get("context").is_none()) {
-            *build = build.with("context", &base.join("."));
+    if !folder.is_empty() {
+        for service in children(child(&mut whole, "services")) {
+            if let Some(build) = child(service, "build").filter(|build| build.get("context").is_none()) {
+                *build = build.with("context", &base.join("."));
+            }
         }
     }
     Some(whole)
@@ -281,7 +284,7 @@ fn included(
         all.extend(documents(path, element.place, import)?);
     }
     open.push(files[0].clone());
-    let mut root = combine(all, &folder, open, (element.place, depth), import)?;
+    let mut root = combine(all, &folder, open, element.place, depth, import)?;
     open.pop();
     resolve_listed_variables(&mut root, import)?;
     import.variables.layers.pop();
