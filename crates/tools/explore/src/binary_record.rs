@@ -7,13 +7,17 @@ use std::fmt;
 
 use rcsim_protocol::SharedSort;
 use rcsim_runner::Identity;
+use serde::Deserialize;
 use serde_json::{Value, json};
+
+use crate::stored::INVALID;
 
 /// The number of digits of a hash that reports show.
 const SHOWN_DIGITS: usize = 12;
 
 /// A binary, and the nodes that run it.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
+#[serde(try_from = "StoredBinary")]
 pub struct BinaryRecord {
     /// The name of a node or of a version; `None` for all nodes.
     pub nodes: Option<String>,
@@ -54,22 +58,6 @@ impl BinaryRecord {
         };
         records.iter().map(object).collect()
     }
-
-    /// Reads a list; a missing list is empty. `None` if it is invalid.
-    pub(crate) fn list_from_json(list: &Value) -> Option<Vec<BinaryRecord>> {
-        // The words appear in commands that users paste, where a slash or an equal sign would make a path of them.
-        let word =
-            |value: &Value| value.as_str().filter(|text| !text.contains(['/', '='])).map(str::to_owned);
-        let record = |object: &Value| {
-            Some(BinaryRecord {
-                nodes: if object["nodes"].is_null() { None } else { Some(word(&object["nodes"])?) },
-                product: word(&object["product"])?,
-                release: word(&object["release"])?,
-                sha256: word(&object["sha256"])?,
-            })
-        };
-        if list.is_null() { Some(Vec::new()) } else { list.as_array()?.iter().map(record).collect() }
-    }
 }
 
 impl fmt::Display for BinaryRecord {
@@ -77,6 +65,28 @@ impl fmt::Display for BinaryRecord {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} {} (sha256 {:.SHOWN_DIGITS$})", self.product, self.release, self.sha256)?;
         self.nodes.as_ref().map_or(Ok(()), |nodes| write!(f, " for {nodes}"))
+    }
+}
+
+/// The stored form of a [`BinaryRecord`], before its words are checked.
+#[derive(Deserialize)]
+struct StoredBinary {
+    nodes: Option<String>,
+    product: String,
+    release: String,
+    sha256: String,
+}
+
+impl TryFrom<StoredBinary> for BinaryRecord {
+    type Error = &'static str;
+
+    fn try_from(stored: StoredBinary) -> Result<BinaryRecord, &'static str> {
+        let StoredBinary { nodes, product, release, sha256 } = stored;
+        // The words appear in commands that users paste, where a slash or an equal sign would make a path of them.
+        if nodes.iter().chain([&product, &release, &sha256]).any(|word| word.contains(['/', '='])) {
+            return Err(INVALID);
+        }
+        Ok(BinaryRecord { nodes, product, release, sha256 })
     }
 }
 
@@ -90,7 +100,7 @@ mod tests {
         let records =
             [binary_record('a'), BinaryRecord { nodes: Some("n1".to_owned()), ..binary_record('b') }];
         let list = BinaryRecord::list_to_json(&records);
-        assert_eq!(BinaryRecord::list_from_json(&list).as_deref(), Some(&records[..]));
+        assert_eq!(crate::stored::decode::<Vec<BinaryRecord>>(&list).as_deref(), Some(&records[..]));
         assert_eq!(
             BinaryRecord::describe(&records),
             "Valkey 9.1.0 (sha256 aaaaaaaaaaaa); Valkey 9.1.0 (sha256 bbbbbbbbbbbb) for n1"
@@ -98,7 +108,7 @@ mod tests {
         for (key, text) in [("nodes", "/tmp/server"), ("release", "9/../server"), ("product", "n1=server")] {
             let mut list = list.clone();
             list[0][key] = text.into();
-            assert_eq!(BinaryRecord::list_from_json(&list), None, "{key}");
+            assert_eq!(crate::stored::decode::<Vec<BinaryRecord>>(&list), None, "{key}");
         }
     }
 }

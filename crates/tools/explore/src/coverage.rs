@@ -10,17 +10,21 @@ mod state;
 use std::collections::{BTreeMap, BTreeSet};
 
 use rcsim_observe::{Record, WorldView, event_names};
+use serde::Deserialize;
 use serde_json::{Map, Value};
 
+use crate::stored::INVALID;
 pub use state::CoverageState;
 
 /// The coverage of one run.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(transparent)]
 pub struct Coverage {
     event_counts: BTreeMap<String, Seen>,
 }
 
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(try_from = "Vec<Value>")]
 struct Seen {
     times: u64,
     states: BTreeSet<CoverageState>,
@@ -61,17 +65,6 @@ impl Coverage {
         Value::Object(
             self.event_counts.iter().map(|(name, seen)| (name.clone(), row(seen))).collect::<Map<_, _>>(),
         )
-    }
-
-    pub(crate) fn from_json(value: &Value) -> Option<Coverage> {
-        let mut event_counts = BTreeMap::new();
-        for (name, row) in value.as_object()? {
-            let (times, states) = row.as_array()?.split_first()?;
-            let states =
-                states.iter().map(|code| CoverageState::from_code(code.as_str()?)).collect::<Option<_>>()?;
-            event_counts.insert(name.clone(), Seen { times: times.as_u64()?, states });
-        }
-        Some(Coverage { event_counts })
     }
 }
 
@@ -157,6 +150,17 @@ impl CoverageTotals {
     }
 }
 
+impl TryFrom<Vec<Value>> for Seen {
+    type Error = &'static str;
+
+    /// Reads a row of [`Coverage::to_json`], which has the number of events and then the codes of the states.
+    fn try_from(row: Vec<Value>) -> Result<Seen, &'static str> {
+        let (times, states) = row.split_first().ok_or(INVALID)?;
+        let states: Option<_> = states.iter().map(|code| CoverageState::from_code(code.as_str()?)).collect();
+        Ok(Seen { times: times.as_u64().ok_or(INVALID)?, states: states.ok_or(INVALID)? })
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -192,6 +196,6 @@ mod tests {
     #[test]
     fn an_object_reads_back() {
         let coverage = testing::failing_outcome(4).coverage;
-        assert_eq!(Coverage::from_json(&coverage.to_json()), Some(coverage));
+        assert_eq!(crate::stored::decode::<Coverage>(&coverage.to_json()), Some(coverage));
     }
 }

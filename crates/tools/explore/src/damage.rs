@@ -5,10 +5,12 @@ use rcsim_observe::{EventKind, Impact, Summary};
 use rcsim_protocol::phrases::with_commas;
 use rcsim_report::answer::{TimeDown, has_degraded_links, lost_data_clause};
 use rcsim_report::verdict::Membership;
+use serde::Deserialize;
 use serde_json::{Value, json};
 
 use crate::coverage::Runs;
 use crate::spread::Spread;
+use crate::stored::{OrDefault, StoredKeyCount};
 
 const DOWN: &str = "the cluster was not up at the end";
 const UNWRITABLE: &str = "some slots took no writes at the end";
@@ -17,7 +19,8 @@ const LONE_NODE: &str = "a node was left in no cluster";
 const WITHOUT_REPLICA: &str = "a master was left without a replica";
 
 /// The damage of one run. The results of earlier releases lack the figures that are optional.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(from = "StoredDamage")]
 pub struct Damage {
     /// The number of acknowledged writes that were lost.
     pub lost_writes: u64,
@@ -130,31 +133,6 @@ impl Damage {
             json["met_no_fault"] = true.into();
         }
         json
-    }
-
-    /// Results files of earlier releases lack the object or some keys. They do not say whether losses were measured.
-    pub(crate) fn from_json(value: &Value) -> Damage {
-        Damage {
-            lost_writes: value["lost_writes"].as_u64().unwrap_or(0),
-            are_losses_unknown: value["losses_unknown"] != false,
-            down_ms: value["down_ms"].as_u64(),
-            no_writes_ms: value["no_writes_ms"].as_u64(),
-            evicted_keys: value["evicted_keys"].as_u64(),
-            evicted_bytes: value["evicted_bytes"].as_u64().unwrap_or(0),
-            lost_data: key_count_from_json(&value["lost_data"]),
-            has_competing_elections: value["competing_elections"] == true,
-            is_unwritable: value["unwritable"] == true,
-            has_open_slot: value["open_slot"] == true,
-            stays_down: value["stays_down"] == true,
-            never_served: value["never_served"] == true,
-            has_degraded_links: value["degraded_links"] == true,
-            requests: value["served"].as_u64().zip(value["not_served"].as_u64()),
-            failovers: value["failovers"].as_u64(),
-            is_down: value["down"] == true,
-            has_lone_node: value["lone_node"] == true,
-            lacks_replica: value["without_replica"] == true,
-            is_untested: value["met_no_fault"] == true,
-        }
     }
 }
 
@@ -316,15 +294,63 @@ pub(crate) fn key_count_to_json(count: KeyCount) -> Value {
     json!({ "keys": count.keys, "bytes": count.bytes })
 }
 
-pub(crate) fn key_count_from_json(value: &Value) -> Option<KeyCount> {
-    Some(KeyCount::new(value["keys"].as_u64()?, value["bytes"].as_u64()?))
-}
-
 /// `in 1 run (seed 7)`, or `in 12 runs (first seed: 7)`.
 pub(crate) fn in_seeds(runs: Runs) -> String {
     match runs.count {
         1 => format!("in 1 run (seed {})", runs.first_seed),
         count => format!("in {} runs (first seed: {})", with_commas(count), runs.first_seed),
+    }
+}
+
+/// The stored form of [`Damage`]. Results files of earlier releases lack some keys.
+#[derive(Deserialize)]
+struct StoredDamage {
+    lost_writes: OrDefault<u64>,
+    losses_unknown: Option<bool>,
+    down_ms: Option<u64>,
+    no_writes_ms: Option<u64>,
+    evicted_keys: Option<u64>,
+    evicted_bytes: OrDefault<u64>,
+    lost_data: Option<StoredKeyCount>,
+    served: Option<u64>,
+    not_served: Option<u64>,
+    failovers: Option<u64>,
+    competing_elections: OrDefault<bool>,
+    unwritable: OrDefault<bool>,
+    open_slot: OrDefault<bool>,
+    stays_down: OrDefault<bool>,
+    never_served: OrDefault<bool>,
+    degraded_links: OrDefault<bool>,
+    down: OrDefault<bool>,
+    lone_node: OrDefault<bool>,
+    without_replica: OrDefault<bool>,
+    met_no_fault: OrDefault<bool>,
+}
+
+impl From<StoredDamage> for Damage {
+    fn from(stored: StoredDamage) -> Damage {
+        Damage {
+            lost_writes: stored.lost_writes.0,
+            // Earlier releases do not say whether losses were measured.
+            are_losses_unknown: stored.losses_unknown.unwrap_or(true),
+            down_ms: stored.down_ms,
+            no_writes_ms: stored.no_writes_ms,
+            evicted_keys: stored.evicted_keys,
+            evicted_bytes: stored.evicted_bytes.0,
+            lost_data: stored.lost_data.map(KeyCount::from),
+            requests: stored.served.zip(stored.not_served),
+            failovers: stored.failovers,
+            has_competing_elections: stored.competing_elections.0,
+            is_unwritable: stored.unwritable.0,
+            has_open_slot: stored.open_slot.0,
+            stays_down: stored.stays_down.0,
+            never_served: stored.never_served.0,
+            has_degraded_links: stored.degraded_links.0,
+            is_down: stored.down.0,
+            has_lone_node: stored.lone_node.0,
+            lacks_replica: stored.without_replica.0,
+            is_untested: stored.met_no_fault.0,
+        }
     }
 }
 
@@ -334,7 +360,11 @@ mod tests {
 
     #[test]
     fn losses_are_known_only_if_the_file_says_so() {
-        assert!(Damage::from_json(&json!({ "lost_writes": 0, "down": false })).are_losses_unknown);
+        assert!(
+            crate::stored::decode::<Damage>(&json!({ "lost_writes": 0, "down": false }))
+                .unwrap()
+                .are_losses_unknown
+        );
         let measured = Damage {
             stays_down: true,
             has_degraded_links: true,
@@ -343,12 +373,13 @@ mod tests {
             has_competing_elections: true,
             ..Damage::default()
         };
-        assert_eq!(Damage::from_json(&measured.to_json()), measured);
+        assert_eq!(crate::stored::decode::<Damage>(&measured.to_json()).unwrap(), measured);
     }
 
     #[test]
     fn an_old_result_gains_no_claim_when_it_is_written_again() {
-        let old = Damage::from_json(&json!({ "lost_writes": 0, "down": true })).to_json();
+        let old =
+            crate::stored::decode::<Damage>(&json!({ "lost_writes": 0, "down": true })).unwrap().to_json();
         let new = Damage { failovers: Some(0), ..Damage::default() }.to_json();
         for key in ["stays_down", "never_served", "degraded_links"] {
             assert_eq!((&old[key], &new[key]), (&Value::Null, &Value::Bool(false)), "{key}");

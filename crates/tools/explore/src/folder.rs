@@ -35,6 +35,7 @@ use crate::patch::PATCH_FILE;
 use crate::program_record::{ProgramChange, ProgramRecord};
 use crate::signature::Signature;
 use crate::store::{EarlierResults, LOCK, Layout, Line, OtherVersion, Store, StoreError, with_suffix};
+use crate::stored::decode_text;
 use crate::sweep::{Method, Sweep};
 use crate::sweep_definition::SweepDefinition;
 
@@ -303,8 +304,7 @@ impl Folder {
             let has_results = fs::metadata(self.path().join(RESULTS)).is_ok_and(|file| file.len() > 0);
             return Ok(if has_results { ProgramRecord::unknown() } else { ProgramRecord::default() });
         };
-        ProgramRecord::from_json(&serde_json::from_str(&text).unwrap_or_default())
-            .ok_or_else(|| damaged(&self.path().join(PROGRAM), "it is not a list of hashes"))
+        decode_text(&text).ok_or_else(|| damaged(&self.path().join(PROGRAM), "it is not a list of hashes"))
     }
 
     /// Records the launcher's program with all further results.

@@ -6,15 +6,15 @@ use rcsim_observe::Summary;
 use rcsim_protocol::SharedSort;
 use rcsim_protocol::phrases::{counted_with_commas, with_commas};
 use rcsim_report::unjudged::id_ranges;
+use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
 use crate::coverage::Runs;
 use crate::damage::in_seeds;
 use crate::json::seen;
-use crate::outcome::texts;
 
 /// What one run did not judge, and its exemptions.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 pub struct SeedJudgement {
     /// The ids of the invariants that were not judged.
     pub unjudged: Vec<String>,
@@ -36,17 +36,6 @@ impl SeedJudgement {
 
     pub(crate) fn to_json(&self) -> Value {
         json!({ "unjudged": self.unjudged, "exemptions": self.exemptions })
-    }
-
-    /// `None` for the results of earlier releases, which have no such object.
-    pub(crate) fn from_json(value: &Value) -> Option<SeedJudgement> {
-        let mut exemptions = BTreeMap::new();
-        for (name, count) in value["exemptions"].as_object()? {
-            exemptions.insert(name.clone(), count.as_u64()?);
-        }
-        value["unjudged"]
-            .is_array()
-            .then(|| SeedJudgement { unjudged: texts(&value["unjudged"]).collect(), exemptions })
     }
 }
 

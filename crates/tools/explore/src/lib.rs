@@ -26,6 +26,7 @@
 //! | [`exhaustive`] | all orders of one election |
 //! | [`model_check`] | all states of a small election, and the replay of its counterexamples |
 //! | `store` | the file of results from which a sweep, a comparison or a search is resumed |
+//! | `stored` | reads the JSON of stored files into structs |
 //! | [`folder`], [`sweep_definition`] | the folder of a sweep, to resume it and to keep failing scenarios |
 //! | [`BinaryRecord`], [`FailedRun`] | the server binaries in stored results, and a run that they could not finish |
 //! | [`ProgramRecord`] | the user's program in stored results |
@@ -67,6 +68,7 @@ pub mod shrink;
 pub mod signature;
 pub mod spread;
 mod store;
+mod stored;
 pub mod subject;
 pub mod swarm;
 pub mod sweep;

@@ -11,6 +11,7 @@ use rcsim_report::secrets::Secrets;
 use rcsim_report::verdict::{Warning, WarningKind};
 use rcsim_runner::{Excuse, Options, excuse};
 use rcsim_scenario::Scenario;
+use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
 use crate::coverage::Coverage;
@@ -18,9 +19,11 @@ use crate::damage::Damage;
 use crate::gate::Pair;
 use crate::judged::SeedJudgement;
 use crate::signature::{BUG, Cause, Signature};
+use crate::stored::{AsText, INVALID, OrDefault, decode_text};
 
 /// The result of one run in a sweep.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[serde(try_from = "StoredSeedResult")]
 pub struct SeedResult {
     /// Its seed.
     pub seed: u64,
@@ -71,7 +74,8 @@ pub enum Weight {
 }
 
 /// The findings of a run with the same signature.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[serde(try_from = "StoredFinding")]
 pub struct GroupedFinding {
     /// What makes them the same.
     pub signature: Signature,
@@ -211,29 +215,7 @@ impl SeedResult {
 
     /// Parses a line; `None` if it is invalid, for example incomplete.
     pub fn from_line(line: &str) -> Option<SeedResult> {
-        let value: Value = serde_json::from_str(line).ok()?;
-        Some(SeedResult {
-            seed: text(&value, "seed")?.parse().ok()?,
-            ended: RunConclusion::from_name(text(&value, "verdict")?)?,
-            fingerprint: text(&value, "fingerprint")?.to_owned(),
-            sim_ns: value["sim_ns"].as_u64()?,
-            events: value["events"].as_u64()?,
-            findings: value["findings"]
-                .as_array()?
-                .iter()
-                .map(GroupedFinding::from_json)
-                .collect::<Option<_>>()?,
-            coverage: Coverage::from_json(&value["coverage"])?,
-            damage: Damage::from_json(&value["damage"]),
-            judgement: SeedJudgement::from_json(&value["judgement"]),
-            unjudged: texts(&value["unjudged"]).collect(),
-            notes: texts(&value["notes"]).collect(),
-            warnings: texts(&value["warnings"]).filter_map(|name| WarningKind::named(&name)).collect(),
-            pair: match &value["pair"] {
-                Value::Null => None,
-                pair => Some(Box::new(Pair::from_json(pair)?)),
-            },
-        })
+        decode_text(line)
     }
 }
 
@@ -248,27 +230,9 @@ fn masked_shortfall(run: &Summary, finding: &Finding) -> Option<Shortfall> {
     Some(Shortfall { happened, expected: secrets.masked(&shortfall.expected), ..*shortfall })
 }
 
-fn shortfall_from_json(value: &Value) -> Option<Shortfall> {
-    Some(Shortfall {
-        happened: text(value, "happened")?.to_owned(),
-        expected: text(value, "expected")?.to_owned(),
-        size: text(value, "size")?.parse().ok()?,
-        is_open: value["open"].as_bool()?,
-    })
-}
-
 /// The ids of all invariants and expectations that a run could not judge.
 pub(crate) fn unjudged_ids(report: &BinaryReport) -> impl Iterator<Item = String> {
     report.unjudged_invariants.iter().chain(&report.unjudged_expectations).map(|it| it.id.clone())
-}
-
-/// The strings of a JSON array; none if it is missing.
-pub(crate) fn texts(list: &Value) -> impl Iterator<Item = String> {
-    list.as_array().into_iter().flatten().filter_map(Value::as_str).map(str::to_owned)
-}
-
-fn text<'a>(value: &'a Value, key: &str) -> Option<&'a str> {
-    value[key].as_str()
 }
 
 impl RunConclusion {
@@ -357,24 +321,94 @@ impl GroupedFinding {
         }
         Value::Object(object)
     }
+}
 
-    fn from_json(value: &Value) -> Option<GroupedFinding> {
-        let cause = match (text(value, "weakness"), text(value, "cause")) {
-            (Some(name), None) => Cause::Weakness(name.to_owned()),
-            (None, Some(cause)) => Cause::Case(cause.to_owned()),
-            _ => return None,
+/// A line of the results file.
+#[derive(Deserialize)]
+struct StoredSeedResult {
+    seed: AsText<u64>,
+    verdict: String,
+    fingerprint: String,
+    sim_ns: u64,
+    events: u64,
+    findings: Vec<GroupedFinding>,
+    coverage: Coverage,
+    damage: Option<Damage>,
+    judgement: Option<SeedJudgement>,
+    unjudged: OrDefault<Vec<String>>,
+    notes: OrDefault<Vec<String>>,
+    warnings: OrDefault<Vec<String>>,
+    pair: Option<Box<Pair>>,
+}
+
+impl TryFrom<StoredSeedResult> for SeedResult {
+    type Error = &'static str;
+
+    fn try_from(stored: StoredSeedResult) -> Result<SeedResult, &'static str> {
+        Ok(SeedResult {
+            seed: stored.seed.0,
+            ended: RunConclusion::from_name(&stored.verdict).ok_or(INVALID)?,
+            fingerprint: stored.fingerprint,
+            sim_ns: stored.sim_ns,
+            events: stored.events,
+            findings: stored.findings,
+            coverage: stored.coverage,
+            damage: stored.damage.unwrap_or(Damage { are_losses_unknown: true, ..Damage::default() }),
+            judgement: stored.judgement,
+            unjudged: stored.unjudged.0,
+            notes: stored.notes.0,
+            warnings: stored.warnings.0.iter().filter_map(|name| WarningKind::named(name)).collect(),
+            pair: stored.pair,
+        })
+    }
+}
+
+/// A group of findings in such a line. It has either a `weakness` or a `cause`.
+#[derive(Deserialize)]
+struct StoredFinding {
+    id: String,
+    weakness: Option<String>,
+    cause: Option<String>,
+    weight: String,
+    kind: String,
+    times: u64,
+    at_ns: u64,
+    example: String,
+    shortfall: Option<StoredShortfall>,
+}
+
+/// The stored form of a [`Shortfall`].
+#[derive(Deserialize)]
+struct StoredShortfall {
+    happened: String,
+    expected: String,
+    size: AsText<u64>,
+    open: bool,
+}
+
+impl TryFrom<StoredFinding> for GroupedFinding {
+    type Error = &'static str;
+
+    fn try_from(stored: StoredFinding) -> Result<GroupedFinding, &'static str> {
+        let cause = match (stored.weakness, stored.cause) {
+            (Some(name), None) => Cause::Weakness(name),
+            (None, Some(cause)) => Cause::Case(cause),
+            _ => return Err(INVALID),
         };
-        let weight = text(value, "weight")?;
-        let kind = text(value, "kind")?;
         let kinds = [FindingKind::Safety, FindingKind::Liveness, FindingKind::Expectation];
-        Some(GroupedFinding {
-            signature: Signature { id: text(value, "id")?.to_owned(), cause },
-            weight: Weight::ALL.into_iter().find(|known| known.name() == weight)?,
-            kind: kinds.into_iter().find(|known| known.name() == kind)?,
-            times: value["times"].as_u64()?,
-            at_ns: value["at_ns"].as_u64()?,
-            example: text(value, "example")?.to_owned(),
-            shortfall: shortfall_from_json(&value["shortfall"]),
+        Ok(GroupedFinding {
+            signature: Signature { id: stored.id, cause },
+            weight: Weight::ALL.into_iter().find(|known| known.name() == stored.weight).ok_or(INVALID)?,
+            kind: kinds.into_iter().find(|known| known.name() == stored.kind).ok_or(INVALID)?,
+            times: stored.times,
+            at_ns: stored.at_ns,
+            example: stored.example,
+            shortfall: stored.shortfall.map(|it| Shortfall {
+                happened: it.happened,
+                expected: it.expected,
+                size: it.size.0,
+                is_open: it.open,
+            }),
         })
     }
 }

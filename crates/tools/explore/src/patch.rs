@@ -10,17 +10,20 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use rcsim_process_api::{CodeLine, SourceFile};
+use serde::Deserialize;
 use thiserror::Error;
 
 use crate::folder::{self, FolderError};
 use crate::limited::read_results;
+use crate::stored::decode_text;
 use diff::FileDiff;
 
 /// The file in the folder of a sweep.
 pub(crate) const PATCH_FILE: &str = "patch.json";
 
 /// The added and changed lines of a patch, and which of them have run.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[serde(from = "report::StoredPatch")]
 pub struct PatchCoverage {
     files: Vec<PatchedFile>,
     /// The number of seeds whose runs were measured.
@@ -136,7 +139,7 @@ impl PatchCoverage {
         let mut sum: Option<PatchCoverage> = None;
         for path in folders.into_iter().map(|folder| folder.join(PATCH_FILE)).filter(|path| path.exists()) {
             let text = read_results(&path).map_err(|error| folder::io("read", &path, &error))?;
-            let part = serde_json::from_str(&text).ok().and_then(|value| PatchCoverage::from_json(&value));
+            let part: Option<PatchCoverage> = decode_text(&text);
             let part = part.ok_or_else(|| folder::damaged(&path, "it does not list the lines of a patch"))?;
             sum.get_or_insert_with(|| part.cleared()).add(&part);
         }

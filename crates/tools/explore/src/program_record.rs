@@ -5,10 +5,14 @@ use std::fmt;
 use std::path::Path;
 
 use rcsim_process_api::{Dependency, Launcher};
+use serde::Deserialize;
 use serde_json::{Value, json};
 
+use crate::stored::{INVALID, OrDefault};
+
 /// The dependencies of the programs in some runs. Each seed may add some.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(try_from = "StoredProgram")]
 pub struct ProgramRecord {
     digests: BTreeMap<Dependency, u64>,
     is_incomplete: bool,
@@ -81,24 +85,6 @@ impl ProgramRecord {
         }
         object
     }
-
-    /// `None` if it is invalid.
-    pub(crate) fn from_json(object: &Value) -> Option<ProgramRecord> {
-        let mut digests = BTreeMap::new();
-        for (kind, entries) in object.as_object()? {
-            let dependency = match kind.as_str() {
-                "paths" => Dependency::Path,
-                "folders" => Dependency::Folder,
-                "commands" => Dependency::Command,
-                "variables" => Dependency::Variable,
-                _ => continue,
-            };
-            for (name, digest) in entries.as_object()? {
-                digests.insert(dependency(name.clone()), u64::from_str_radix(digest.as_str()?, 16).ok()?);
-            }
-        }
-        Some(ProgramRecord { digests, is_incomplete: !object["complete"].as_bool()? })
-    }
 }
 
 impl fmt::Display for ProgramChange {
@@ -109,5 +95,38 @@ impl fmt::Display for ProgramChange {
             Dependency::Command(name) => write!(f, "the command {name} starts another file"),
             Dependency::Variable(name) => write!(f, "the variable {name} differs"),
         }
+    }
+}
+
+/// Names, each with its hash in hexadecimal digits.
+type Digests = OrDefault<BTreeMap<String, String>>;
+
+/// The stored form of a [`ProgramRecord`].
+#[derive(Deserialize)]
+struct StoredProgram {
+    complete: bool,
+    paths: Digests,
+    folders: Digests,
+    commands: Digests,
+    variables: Digests,
+}
+
+impl TryFrom<StoredProgram> for ProgramRecord {
+    type Error = &'static str;
+
+    fn try_from(stored: StoredProgram) -> Result<ProgramRecord, &'static str> {
+        let kinds = [
+            (stored.paths, Dependency::Path as fn(String) -> Dependency),
+            (stored.folders, Dependency::Folder),
+            (stored.commands, Dependency::Command),
+            (stored.variables, Dependency::Variable),
+        ];
+        let mut digests = BTreeMap::new();
+        for (entries, dependency) in kinds {
+            for (name, digest) in entries.0 {
+                digests.insert(dependency(name), u64::from_str_radix(&digest, 16).map_err(|_| INVALID)?);
+            }
+        }
+        Ok(ProgramRecord { digests, is_incomplete: !stored.complete })
     }
 }

@@ -6,11 +6,13 @@ use std::path::Path;
 use rcsim_protocol::settings::Release;
 use rcsim_runner::{KnownWeaknesses, Steering};
 use rcsim_scenario::{Scenario, Severity};
+use serde::Deserialize;
 use serde_json::{Value, json};
 
 use crate::binary_record::BinaryRecord;
 use crate::folder::{FolderError, damaged};
 use crate::seeds::{Seeds, SeedsError, Shard};
+use crate::stored::{AsText, INVALID, OrDefault, decode};
 use crate::sweep::{Method, Sweep};
 
 /// The version of the file format.
@@ -155,31 +157,50 @@ impl SweepDefinition {
             let first = diagnostics.iter().find(|it| it.severity == Severity::Error);
             damaged(&folder.join("scenario.json"), first.map_or("it is not a scenario", |it| &it.message))
         })?;
-        let fields = || -> Option<SweepDefinition> {
-            let words = value["command"].as_array()?.iter().map(|word| Some(word.as_str()?.to_owned()));
-            let first = value["first-seed"].as_str()?.parse().ok()?;
-            Some(SweepDefinition {
-                version: version.clone(),
-                command: words.collect::<Option<Vec<_>>>().filter(|words| is_run_command(words))?,
-                scenario: scenario.clone(),
-                seeds: Seeds::new(first, value["seeds"].as_u64()?).ok()?,
-                shard: match &value["shard"] {
-                    Value::Null => None,
-                    shard => Some(shard.as_str()?.parse().ok()?),
-                },
-                method: from_method_word(value["method"].as_str()?)?,
-                known_weaknesses: from_word(value["known-weaknesses"].as_str()?)?,
-                requires_judged: value["require-judged"] == true,
-                requires_same: value["require-same"] == true,
-                until_ns: match &value["until-ns"] {
-                    Value::Null => None,
-                    until_ns => Some(until_ns.as_u64()?),
-                },
-                binaries: BinaryRecord::list_from_json(&value["binaries"])?,
-                baseline: BinaryRecord::list_from_json(&value["baseline"])?,
-            })
-        };
-        fields().ok_or_else(|| damaged(&path, "a key is missing or has an invalid value"))
+        let stored: Option<StoredSweep> = decode(&value);
+        stored
+            .and_then(|stored| stored.into_definition(version, scenario))
+            .ok_or_else(|| damaged(&path, INVALID))
+    }
+}
+
+/// The contents of `sweep.json`, apart from its format and version, which are read first.
+#[derive(Deserialize)]
+#[serde(rename_all = "kebab-case")]
+struct StoredSweep {
+    command: Vec<String>,
+    first_seed: AsText<u64>,
+    seeds: u64,
+    shard: Option<AsText<Shard>>,
+    method: String,
+    known_weaknesses: String,
+    require_judged: OrDefault<bool>,
+    require_same: OrDefault<bool>,
+    until_ns: Option<u64>,
+    binaries: OrDefault<Vec<BinaryRecord>>,
+    baseline: OrDefault<Vec<BinaryRecord>>,
+}
+
+impl StoredSweep {
+    /// `None` if a value is invalid.
+    fn into_definition(self, version: String, scenario: Scenario) -> Option<SweepDefinition> {
+        if !is_run_command(&self.command) {
+            return None;
+        }
+        Some(SweepDefinition {
+            version,
+            command: self.command,
+            scenario,
+            seeds: Seeds::new(self.first_seed.0, self.seeds).ok()?,
+            shard: self.shard.map(|shard| shard.0),
+            method: from_method_word(&self.method)?,
+            known_weaknesses: from_word(&self.known_weaknesses)?,
+            requires_judged: self.require_judged.0,
+            requires_same: self.require_same.0,
+            until_ns: self.until_ns,
+            binaries: self.binaries.0,
+            baseline: self.baseline.0,
+        })
     }
 }
 

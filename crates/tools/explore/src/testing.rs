@@ -58,7 +58,7 @@ pub(crate) fn failing_outcome(seed: u64) -> SeedResult {
         notes: Vec::new(),
         warnings: Default::default(),
         pair: None,
-        coverage: Coverage::from_json(&coverage).expect("an object as a line has it"),
+        coverage: crate::stored::decode::<Coverage>(&coverage).expect("an object as a line has it"),
     }
 }
 

@@ -13,10 +13,11 @@ use rcsim_report::applications;
 use rcsim_report::verdict::{Warning, WarningKind};
 use rcsim_runner::{Options, REPLY_ID, excuse};
 use rcsim_scenario::{Scenario, Span};
+use serde::Deserialize;
 use serde_json::{Value, json};
 
-use crate::damage::{key_count_from_json, key_count_to_json};
-use crate::outcome::texts;
+use crate::damage::key_count_to_json;
+use crate::stored::{INVALID, OrDefault, StoredKeyCount};
 
 /// A fault that kills no process and ends within this time is a stall, for which a failover is needless. It is the default node
 /// timeout, so a cluster without tuning rides such a fault out.
@@ -27,7 +28,8 @@ const MOST_TARGETS: usize = 3;
 const MISSES: &str = "misses";
 
 /// The cost of one run.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(from = "StoredRunCost")]
 pub(super) struct RunCost {
     /// The missed expectations and violated invariants, each as a predicate: `violates S11`.
     pub(super) problems: BTreeSet<String>,
@@ -59,7 +61,8 @@ pub(super) struct RunCost {
 }
 
 /// The cost of one execution of a fault. `None` stands for a figure that is not known.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(try_from = "StoredFaultCost")]
 pub(super) struct FaultCost {
     /// The same in all runs: the id of its entry, or for a fault of the nemesis its kind.
     pub(super) id: String,
@@ -193,39 +196,6 @@ impl RunCost {
         }
         json
     }
-
-    pub(super) fn from_json(value: &Value) -> Option<RunCost> {
-        let fault = |it: &Value| {
-            Some(FaultCost {
-                id: it[0].as_str()?.to_owned(),
-                says: it[1].as_str().map(str::to_owned),
-                down_us: it[2].as_u64(),
-                not_served: it[3].as_u64(),
-                lost: it[4].as_u64(),
-                lost_keys: it[7].as_u64(),
-                overlaps: it[5].as_bool()?,
-                outcome: FaultGrade::ALL.into_iter().find(|outcome| it[6] == outcome.word())?,
-            })
-        };
-        Some(RunCost {
-            problems: texts(&value["problems"]).collect(),
-            inconclusive: value["inconclusive"].as_str().map(str::to_owned),
-            down_us: value["down_us"].as_u64(),
-            no_writes_us: value["no_writes_us"].as_u64(),
-            was_healed: value["healed"] == true,
-            stays_down: value["stays_down"].as_bool()?,
-            has_degraded_links: value["degraded_links"] == true,
-            served: value["served"].as_u64()?,
-            due: value["due"].as_u64()?,
-            knows_losses: value["knows_losses"].as_bool()?,
-            lost_data: key_count_from_json(&value["lost_data"]),
-            evicted: key_count_from_json(&value["evicted"]),
-            has_competing_elections: value["competing_elections"] == true,
-            warnings: texts(&value["warnings"]).filter_map(|name| WarningKind::named(&name)).collect(),
-            is_untested: value["met_no_fault"] == true,
-            faults: value["faults"].as_array()?.iter().map(fault).collect::<Option<_>>()?,
-        })
-    }
 }
 
 impl FaultCost {
@@ -350,4 +320,72 @@ fn problems(run: &Summary, plan: &Scenario, options: &Options) -> BTreeSet<Strin
         FindingKind::Safety | FindingKind::Liveness => Some(format!("violates {}", finding.id)),
     });
     missed.chain(found).collect()
+}
+
+/// The stored form of a [`RunCost`].
+#[derive(Deserialize)]
+struct StoredRunCost {
+    problems: OrDefault<Vec<String>>,
+    inconclusive: Option<String>,
+    down_us: Option<u64>,
+    no_writes_us: Option<u64>,
+    healed: OrDefault<bool>,
+    stays_down: bool,
+    degraded_links: OrDefault<bool>,
+    served: u64,
+    due: u64,
+    knows_losses: bool,
+    lost_data: Option<StoredKeyCount>,
+    evicted: Option<StoredKeyCount>,
+    competing_elections: OrDefault<bool>,
+    warnings: OrDefault<Vec<String>>,
+    met_no_fault: OrDefault<bool>,
+    faults: Vec<FaultCost>,
+}
+
+impl From<StoredRunCost> for RunCost {
+    fn from(stored: StoredRunCost) -> RunCost {
+        RunCost {
+            problems: stored.problems.0.into_iter().collect(),
+            inconclusive: stored.inconclusive,
+            down_us: stored.down_us,
+            no_writes_us: stored.no_writes_us,
+            was_healed: stored.healed.0,
+            stays_down: stored.stays_down,
+            has_degraded_links: stored.degraded_links.0,
+            served: stored.served,
+            due: stored.due,
+            knows_losses: stored.knows_losses,
+            lost_data: stored.lost_data.map(KeyCount::from),
+            evicted: stored.evicted.map(KeyCount::from),
+            has_competing_elections: stored.competing_elections.0,
+            warnings: stored.warnings.0.iter().filter_map(|name| WarningKind::named(name)).collect(),
+            is_untested: stored.met_no_fault.0,
+            faults: stored.faults,
+        }
+    }
+}
+
+/// The stored form of a [`FaultCost`] is a list in this order, whose last item may be missing.
+#[derive(Deserialize)]
+struct StoredFaultCost {
+    id: String,
+    says: Option<String>,
+    down_us: Option<u64>,
+    not_served: Option<u64>,
+    lost: Option<u64>,
+    overlaps: bool,
+    outcome: String,
+    #[serde(default)]
+    lost_keys: Option<u64>,
+}
+
+impl TryFrom<StoredFaultCost> for FaultCost {
+    type Error = &'static str;
+
+    fn try_from(stored: StoredFaultCost) -> Result<FaultCost, &'static str> {
+        let StoredFaultCost { id, says, down_us, not_served, lost, overlaps, outcome, lost_keys } = stored;
+        let outcome = FaultGrade::ALL.into_iter().find(|known| known.word() == outcome).ok_or(INVALID)?;
+        Ok(FaultCost { id, says, down_us, not_served, lost, lost_keys, overlaps, outcome })
+    }
 }

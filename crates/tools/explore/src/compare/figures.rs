@@ -4,11 +4,13 @@ use std::collections::BTreeSet;
 
 use rcsim_observe::summary::{Availability, Failover, Millis};
 use rcsim_observe::{BinaryReport, Summary};
+use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::cost::{FaultCost, FaultGrade, RunCost};
-use crate::outcome::{texts, unjudged_ids};
+use crate::outcome::unjudged_ids;
 use crate::signature::BUG;
+use crate::stored::OrDefault;
 
 /// When the stages of a failover came, in microseconds since the master was gone; `None` if they never came.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -22,7 +24,8 @@ pub struct FailoverTimes {
 }
 
 /// The figures of one run.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(from = "StoredRunFigures")]
 pub struct RunFigures {
     /// Masters that a fault took away, or that were replaced.
     pub failovers: Vec<FailoverTimes>,
@@ -146,37 +149,38 @@ impl RunFigures {
         }
         object
     }
+}
 
-    /// From a line of a file; `None` if it is none.
-    pub(super) fn from_json(value: &Value) -> Option<RunFigures> {
-        let number = |key: &str| value[key].as_u64();
-        let times = |it: &Value| FailoverTimes {
-            fail: it[0].as_u64(),
-            promoted: it[1].as_u64(),
-            served: it[2].as_u64(),
-        };
-        let client = |it: &Value| {
-            let answered = it[1].as_u64()?;
-            let operations = it[2].as_u64()?;
-            Some(Availability { client: it[0].as_str()?.to_owned(), answered, operations })
-        };
-        let names = |key: &str| {
-            let name = |it: &Value| it.as_str().map(str::to_owned);
-            value[key].as_array()?.iter().map(name).collect::<Option<BTreeSet<_>>>()
-        };
-        Some(RunFigures {
-            failovers: value["failovers"].as_array()?.iter().map(times).collect(),
-            needless: number("needless")?,
-            lost: number("lost")?,
-            unreachable: number("unreachable")?,
-            clients: value["clients"].as_array()?.iter().map(client).collect::<Option<_>>()?,
-            findings: names("findings")?,
-            known_weaknesses: names("known_weaknesses")?,
-            unjudged: texts(&value["unjudged"]).collect(),
-            cost: match &value["cost"] {
-                Value::Null => None,
-                cost => Some(RunCost::from_json(cost)?),
-            },
-        })
+/// The stored form of [`RunFigures`].
+#[derive(Deserialize)]
+struct StoredRunFigures {
+    /// Each failover is a list of its three times.
+    failovers: Vec<[Option<u64>; 3]>,
+    needless: u64,
+    lost: u64,
+    unreachable: u64,
+    /// Each client is a list of its name, its answered operations and all its operations.
+    clients: Vec<(String, u64, u64)>,
+    findings: Vec<String>,
+    known_weaknesses: Vec<String>,
+    unjudged: OrDefault<Vec<String>>,
+    cost: Option<RunCost>,
+}
+
+impl From<StoredRunFigures> for RunFigures {
+    fn from(stored: StoredRunFigures) -> RunFigures {
+        let times = |[fail, promoted, served]: [Option<u64>; 3]| FailoverTimes { fail, promoted, served };
+        let client = |(client, answered, operations)| Availability { client, answered, operations };
+        RunFigures {
+            failovers: stored.failovers.into_iter().map(times).collect(),
+            needless: stored.needless,
+            lost: stored.lost,
+            unreachable: stored.unreachable,
+            clients: stored.clients.into_iter().map(client).collect(),
+            findings: stored.findings.into_iter().collect(),
+            known_weaknesses: stored.known_weaknesses.into_iter().collect(),
+            unjudged: stored.unjudged.0.into_iter().collect(),
+            cost: stored.cost,
+        }
     }
 }

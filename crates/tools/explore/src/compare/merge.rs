@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use rcsim_runner::KnownWeaknesses;
+use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::results::{definition, read, read_program, version_of};
@@ -12,6 +13,7 @@ use crate::limited::read_results;
 use crate::program_record::ProgramRecord;
 use crate::seeds::Seeds;
 use crate::store::whole_lines;
+use crate::stored::{AsText, OrDefault, decode};
 
 /// Adds the runs of these files to the file `out`. The seeds of the comparison span all that any part planned or ran.
 /// The parts may come from an earlier version of rcsim, but all from the same.
@@ -72,25 +74,47 @@ pub(super) fn plan(comparison: &Comparison) -> Value {
 
 /// The comparison that the first line of a file describes.
 fn planned(head: &Value) -> Option<Comparison> {
-    let plan = &head["plan"];
+    let StoredHead { variants, binaries, until, plan } = decode(head)?;
+    if variants.is_empty() {
+        return None;
+    }
     let vocabulary = rcsim_runner::vocabulary();
     let variant = |(index, scenario): (usize, &Value)| {
         Some(Variant {
-            values: serde_json::from_value(plan["values"][index].clone()).ok()?,
+            values: plan.values.get(index)?.clone(),
             scenario: rcsim_scenario::parse(&scenario.to_string(), "variant", &vocabulary).ok()?,
-            binaries: BinaryRecord::list_from_json(&head["binaries"][index])?,
+            binaries: binaries.0.get(index).cloned().unwrap_or_default(),
         })
     };
-    let scenarios = head["variants"].as_array().filter(|all| !all.is_empty())?;
     Some(Comparison {
-        variants: scenarios.iter().enumerate().map(variant).collect::<Option<_>>()?,
-        seeds: Seeds::new(plan["first_seed"].as_str()?.parse().ok()?, plan["seeds"].as_u64()?).ok()?,
-        until: head["until"].as_str().map(str::parse).transpose().ok()?,
-        known_weaknesses: match plan["known_weaknesses_count"].as_bool()? {
-            true => KnownWeaknesses::Fail,
-            false => KnownWeaknesses::Allow,
+        variants: variants.iter().enumerate().map(variant).collect::<Option<_>>()?,
+        seeds: Seeds::new(plan.first_seed.0, plan.seeds).ok()?,
+        until: until.map(|until| until.0),
+        known_weaknesses: if plan.known_weaknesses_count {
+            KnownWeaknesses::Fail
+        } else {
+            KnownWeaknesses::Allow
         },
     })
+}
+
+/// The first line of a file, as far as a merge needs it.
+#[derive(Deserialize)]
+struct StoredHead {
+    /// The scenario of each variant.
+    variants: Vec<Value>,
+    binaries: OrDefault<Vec<Vec<BinaryRecord>>>,
+    until: Option<AsText<rcsim_scenario::Span>>,
+    plan: StoredPlan,
+}
+
+/// The object that [`plan`] writes.
+#[derive(Deserialize)]
+struct StoredPlan {
+    values: Vec<Vec<(String, String)>>,
+    first_seed: AsText<u64>,
+    seeds: u64,
+    known_weaknesses_count: bool,
 }
 
 fn widened(seeds: Seeds, more: impl Iterator<Item = u64>) -> Option<Seeds> {

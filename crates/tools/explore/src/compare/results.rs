@@ -10,6 +10,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use rcsim_process_api::Launcher;
+use serde::Deserialize;
 use serde_json::{Value, json};
 use thiserror::Error;
 
@@ -18,6 +19,7 @@ use super::{Compared, Comparison, RunFigures};
 use crate::binary_record::BinaryRecord;
 use crate::program_record::{ProgramChange, ProgramRecord};
 use crate::store::{EarlierResults, Layout, OtherVersion, Store, StoreError, whole_lines};
+use crate::stored::{AsText, decode};
 
 /// A file with results.
 #[derive(Debug)]
@@ -254,12 +256,11 @@ pub(super) fn read(text: &str, definition: &Value, path: &str) -> Result<Compare
         if value["run"].is_object() && value["run"].get("clients").is_none() {
             continue;
         }
-        let seed = value["seed"].as_str().and_then(|seed| seed.parse::<u64>().ok());
-        let run = value["variant"].as_u64().zip(seed).zip(RunFigures::from_json(&value["run"]));
-        let Some(((variant, seed), figures)) = run.filter(|_| index > 0) else {
-            return Err(ResultsError::Damaged { path, line: line_number });
+        match decode::<StoredRun>(&value) {
+            // The first line must say what is compared.
+            Some(stored) if index > 0 => done.insert((stored.variant, stored.seed.0), stored.run),
+            _ => return Err(ResultsError::Damaged { path, line: line_number }),
         };
-        done.insert((variant as usize, seed), figures);
     }
     Ok(done)
 }
@@ -276,8 +277,16 @@ pub(super) fn read_program(
     }
     let lines = text.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
     for line in lines.filter(|line| line.get("run").is_some()) {
-        let more = ProgramRecord::from_json(&line["program"]).unwrap_or_else(ProgramRecord::unknown);
+        let more = decode(&line["program"]).unwrap_or_else(ProgramRecord::unknown);
         program.join(more).map_err(|change| ResultsError::OtherProgram { path: path.to_owned(), change })?;
     }
     Ok(program)
+}
+
+/// The line of one run.
+#[derive(Deserialize)]
+struct StoredRun {
+    variant: usize,
+    seed: AsText<u64>,
+    run: RunFigures,
 }

@@ -208,7 +208,8 @@ fn a_shorter_outage_does_not_win_by_losing_keys_or_by_hiding_losses() {
 #[test]
 fn the_conclusion_has_the_warnings_of_stored_runs() {
     let stuck = RunCost { warnings: [rcsim_report::verdict::WarningKind::Stuck].into(), ..down_for(1_000) };
-    let text = conclusion(invented(2, 2, |_, _| (0, RunCost::from_json(&stuck.to_json()).unwrap())));
+    let text =
+        conclusion(invented(2, 2, |_, _| (0, crate::stored::decode::<RunCost>(&stuck.to_json()).unwrap())));
     assert!(text.contains("with a, an application was stuck at the end in 2 of 2 runs"), "{text}");
 }
 
@@ -358,7 +359,10 @@ fn a_stall_and_a_crash_have_their_own_figures_and_riding_out_the_stall_wins() {
         drop(runs.insert(run, figures))
     });
     assert!(
-        ran.is_ok() && runs.values().all(|run| RunFigures::from_json(&run.to_json()).as_ref() == Some(run))
+        ran.is_ok()
+            && runs
+                .values()
+                .all(|run| crate::stored::decode::<RunFigures>(&run.to_json()).as_ref() == Some(run))
     );
     let object = comparison.to_json(&runs);
     let fault = |variant: usize, fault: usize| &object["variants"][variant]["faults"][fault];

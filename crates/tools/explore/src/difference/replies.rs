@@ -6,6 +6,7 @@ use rcsim_observe::binaries::Exchange;
 use rcsim_protocol::{Command, Reply};
 use rcsim_report::difference::{Divergence, signed_stamp};
 use rcsim_report::escape::in_line;
+use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::counters;
@@ -34,7 +35,7 @@ const SCRIPTING: &str = "eval eval_ro evalsha evalsha_ro fcall fcall_ro";
 const CONTAINERS: &str = "acl client cluster command config debug function latency memory object pubsub script slowlog xgroup xinfo";
 
 /// How the replies of a pair of runs compare.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 pub(crate) struct ReplyComparison {
     /// The number of commands that the patched build got.
     pub(crate) sent: u64,
@@ -46,7 +47,7 @@ pub(crate) struct ReplyComparison {
 }
 
 /// A command to which the builds reply differently.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 pub struct ChangedReply {
     /// The command's name in capitals, with its subcommand.
     pub name: String,
@@ -92,22 +93,6 @@ impl ReplyComparison {
         let changed = self.changed.as_ref().map(ChangedReply::to_json);
         json!({ "sent": self.sent, "compared": self.compared, "changed": changed })
     }
-
-    /// `null`, as in the folders of earlier releases, is a pair without commands.
-    pub(crate) fn from_json(value: &Value) -> Option<ReplyComparison> {
-        if value.is_null() {
-            return Some(ReplyComparison::default());
-        }
-        let changed = match &value["changed"] {
-            Value::Null => None,
-            changed => Some(ChangedReply::from_json(changed)?),
-        };
-        Some(ReplyComparison {
-            sent: value["sent"].as_u64()?,
-            compared: value["compared"].as_u64()?,
-            changed,
-        })
-    }
 }
 
 impl ChangedReply {
@@ -140,18 +125,6 @@ impl ChangedReply {
     pub(crate) fn to_json(&self) -> Value {
         let ChangedReply { name, command, node, at_ns, patched, base } = self;
         json!({ "name": name, "command": command, "node": node, "at_ns": at_ns, "patched": patched, "base": base })
-    }
-
-    fn from_json(value: &Value) -> Option<ChangedReply> {
-        let text = |key: &str| value[key].as_str().map(str::to_owned);
-        Some(ChangedReply {
-            name: text("name")?,
-            command: text("command")?,
-            node: text("node")?,
-            at_ns: value["at_ns"].as_u64()?,
-            patched: text("patched")?,
-            base: text("base")?,
-        })
     }
 }
 
@@ -383,7 +356,6 @@ mod tests {
     fn a_comparison_is_read_as_it_was_written_and_may_be_missing() {
         let comparison =
             ReplyComparison::of([&run(&[("GET k", Reply::Null)]), &run(&[("GET k", Reply::ok())])], 0);
-        assert_eq!(ReplyComparison::from_json(&comparison.to_json()), Some(comparison));
-        assert_eq!(ReplyComparison::from_json(&Value::Null), Some(ReplyComparison::default()));
+        assert_eq!(crate::stored::decode::<ReplyComparison>(&comparison.to_json()), Some(comparison));
     }
 }

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use rcsim_scenario::Scenario;
+use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::Gated;
@@ -16,6 +17,7 @@ use super::suspects::Case;
 use super::trial::GateTrial;
 use crate::folder::{Folder, FolderError, damaged};
 use crate::outcome::SeedResult;
+use crate::stored::{AsText, INVALID, decode_text, scenario};
 use crate::sweep::{SweepStop, Swept};
 
 /// The file with everything but the pairs.
@@ -121,26 +123,19 @@ impl Evidence {
     fn add_file(&mut self, folder: &Folder) -> Result<(), FolderError> {
         self.is_settled = false;
         let Some(text) = folder.read_file(FILE)? else { return Ok(()) };
-        let mut add = || {
-            let value: Value = serde_json::from_str(&text).ok()?;
-            let seed = |entry: &Value| entry["seed"].as_str()?.parse::<u64>().ok();
-            for entry in value["trials"].as_array()? {
-                let key = (seed(entry)?, Side::from_json(&entry["side"])?);
-                self.trials.insert(key, GateTrial::from_json(&entry["trial"])?);
-            }
-            for entry in value["reproducers"].as_array()? {
-                let reproducer = Reproducer::from_json(&entry["reproducer"])?;
-                self.reproducers.insert((seed(entry)?, reproducer.mark.clone()), reproducer);
-            }
-            for entry in value["plans"].as_array()? {
-                let plan =
-                    rcsim_scenario::parse(entry["scenario"].as_str()?, "plan", &rcsim_runner::vocabulary());
-                self.plans.insert(seed(entry)?, plan.ok()?);
-            }
-            self.is_settled = value["settled"].as_bool()?;
-            Some(())
-        };
-        add().ok_or_else(|| damaged(&folder.path().join(FILE), "a key is missing or has an invalid value"))
+        let invalid = || damaged(&folder.path().join(FILE), INVALID);
+        let stored: StoredEvidence = decode_text(&text).ok_or_else(invalid)?;
+        for entry in stored.trials {
+            self.trials.insert((entry.seed.0, entry.side), entry.trial);
+        }
+        for entry in stored.reproducers {
+            self.reproducers.insert((entry.seed.0, entry.reproducer.mark.clone()), entry.reproducer);
+        }
+        for entry in stored.plans {
+            self.plans.insert(entry.seed.0, scenario(&entry.scenario).map_err(|_| invalid())?);
+        }
+        self.is_settled = stored.settled;
+        Ok(())
     }
 }
 
@@ -173,4 +168,35 @@ pub(super) fn merge(parts: &[PathBuf], whole: &mut Folder, mut swept: Swept) -> 
         &swept,
     );
     Ok(Gated { swept, conclusion })
+}
+
+/// The contents of [`FILE`].
+#[derive(Deserialize)]
+struct StoredEvidence {
+    settled: bool,
+    trials: Vec<StoredSeedTrial>,
+    reproducers: Vec<StoredSeedReproducer>,
+    plans: Vec<StoredSeedPlan>,
+}
+
+/// A trial of the plan of one seed.
+#[derive(Deserialize)]
+struct StoredSeedTrial {
+    seed: AsText<u64>,
+    side: Side,
+    trial: GateTrial,
+}
+
+/// A shrunk form of the plan of one seed.
+#[derive(Deserialize)]
+struct StoredSeedReproducer {
+    seed: AsText<u64>,
+    reproducer: Reproducer,
+}
+
+/// The plan of one seed.
+#[derive(Deserialize)]
+struct StoredSeedPlan {
+    seed: AsText<u64>,
+    scenario: String,
 }

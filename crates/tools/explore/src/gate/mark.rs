@@ -9,7 +9,7 @@ use rcsim_observe::{FindingKind, Verdict};
 use rcsim_report::crash_in;
 use rcsim_runner::REPLY_ID;
 use rcsim_scenario::Scenario;
-use serde_json::Value;
+use serde::Deserialize;
 
 use super::setbacks::Setback;
 use crate::outcome::{GroupedFinding, Weight};
@@ -21,7 +21,8 @@ pub(super) use stored::Kind;
 const NO_CRASH: &str = "S21";
 
 /// One of the two builds.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
+#[serde(rename_all = "lowercase")]
 pub enum Side {
     /// The build with the patch.
     Patched,
@@ -47,14 +48,11 @@ impl Side {
             Side::Base => Side::Patched,
         }
     }
-
-    pub(super) fn from_json(value: &Value) -> Option<Side> {
-        Side::BOTH.into_iter().find(|side| *value == side.word())
-    }
 }
 
 /// Something bad that a run can show, without the details that differ from run to run. The gravest come first.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
+#[serde(try_from = "(String, String)")]
 pub enum Mark {
     /// A crash that no known weakness explains.
     Crash(Signature),

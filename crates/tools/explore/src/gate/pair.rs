@@ -5,6 +5,7 @@ use std::{fmt, mem};
 use rcsim_protocol::SharedSort;
 use rcsim_protocol::phrases::counted;
 use rcsim_report::difference::Divergence;
+use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::cut::Cut;
@@ -12,9 +13,11 @@ use super::mark::{Mark, Side};
 use super::setbacks::Setback;
 use super::shown::Shown;
 use crate::difference::ReplyComparison;
+use crate::stored::{INVALID, OrDefault};
 
 /// The runs of both builds with one plan and one seed.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[serde(try_from = "StoredPair")]
 pub struct Pair {
     pub(super) patched: Shown,
     pub(super) base: Shown,
@@ -150,35 +153,10 @@ impl Pair {
         let cut = self.cut.as_deref().map(|(cut, pair)| json!([cut.kept, cut.until_ns, pair.to_json()]));
         json!({ "patched": self.patched.to_json(), "base": self.base.to_json(), "replies": self.replies.to_json(), "differences": differences, "cut": cut })
     }
-
-    pub(crate) fn from_json(value: &Value) -> Option<Pair> {
-        let mut pair = Pair::new(Shown::from_json(&value["patched"])?, Shown::from_json(&value["base"])?);
-        pair.replies = ReplyComparison::from_json(&value["replies"])?;
-        if let Some([kept, until_ns, runs]) = value["cut"].as_array().map(Vec::as_slice) {
-            let cut = Cut { kept: serde_json::from_value(kept.clone()).ok()?, until_ns: until_ns.as_u64()? };
-            pair.cut = Some(Box::new((cut, Pair::from_json(runs)?)));
-        }
-        pair.differences = match (value["differences"].as_array(), &pair.replies.changed) {
-            (Some(all), _) => all
-                .iter()
-                .map(|it| Divergence::from_json(it, Side::BOTH.map(Side::word)))
-                .collect::<Option<_>>()?,
-            // Earlier releases stored only replies and fingerprints.
-            (None, Some(reply)) => vec![reply.to_divergence()],
-            (None, None) if pair.patched.fingerprint == pair.base.fingerprint => Vec::new(),
-            (None, None) => vec![Divergence {
-                subject: "fingerprint".to_owned(),
-                only_in: None,
-                at_ns: 0,
-                lines: Default::default(),
-            }],
-        };
-        Some(pair)
-    }
 }
 
 /// How often each build showed a mark in some pairs.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
 pub struct Counts {
     /// The number of pairs.
     pub pairs: u64,
@@ -209,17 +187,51 @@ impl Counts {
     pub(super) fn to_json(self) -> Value {
         json!({ "pairs": self.pairs, "patched": self.patched, "base": self.base })
     }
-
-    pub(super) fn from_json(value: &Value) -> Option<Counts> {
-        let number = |key: &str| value[key].as_u64();
-        Some(Counts { pairs: number("pairs")?, patched: number("patched")?, base: number("base")? })
-    }
 }
 
 impl fmt::Display for Counts {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let runs = counted(self.pairs as usize, "run");
         write!(f, "{} of {runs} with the patch, {} with the base", self.patched, self.base)
+    }
+}
+
+/// The stored form of a [`Pair`]. Earlier releases wrote only some of these keys.
+#[derive(Deserialize)]
+struct StoredPair {
+    patched: Shown,
+    base: Shown,
+    replies: OrDefault<ReplyComparison>,
+    /// The kept entries, the end in ns, and the runs of the cut plan.
+    cut: Option<(Vec<usize>, u64, Box<Pair>)>,
+    differences: Option<Vec<Value>>,
+}
+
+impl TryFrom<StoredPair> for Pair {
+    type Error = &'static str;
+
+    fn try_from(stored: StoredPair) -> Result<Pair, &'static str> {
+        let mut pair = Pair::new(stored.patched, stored.base);
+        pair.replies = stored.replies.0;
+        if let Some((kept, until_ns, runs)) = stored.cut {
+            pair.cut = Some(Box::new((Cut { kept, until_ns }, *runs)));
+        }
+        pair.differences = match (stored.differences, &pair.replies.changed) {
+            (Some(all), _) => all
+                .iter()
+                .map(|it| Divergence::from_json(it, Side::BOTH.map(Side::word)).ok_or(INVALID))
+                .collect::<Result<_, _>>()?,
+            // Earlier releases stored only replies and fingerprints.
+            (None, Some(reply)) => vec![reply.to_divergence()],
+            (None, None) if pair.patched.fingerprint == pair.base.fingerprint => Vec::new(),
+            (None, None) => vec![Divergence {
+                subject: "fingerprint".to_owned(),
+                only_in: None,
+                at_ns: 0,
+                lines: Default::default(),
+            }],
+        };
+        Ok(pair)
     }
 }
 
@@ -242,7 +254,7 @@ mod tests {
         let pair = Pair { cut, ..with("S21: late", "full syncs") };
         let suspects = Vec::from_iter(pair.suspects(Side::Patched).into_iter().map(|it| it.name()));
         assert_eq!(suspects, ["S21: early", "S21: late", "failed migrations"]);
-        assert_eq!(Pair::from_json(&pair.to_json()), Some(pair));
+        assert_eq!(crate::stored::decode::<Pair>(&pair.to_json()), Some(pair));
     }
 
     #[test]
@@ -263,7 +275,7 @@ mod tests {
                 },
             );
             assert_eq!(pair.accuses(Side::Patched, &mark), is_accused, "{name} without {unobserved}");
-            assert_eq!(Pair::from_json(&pair.to_json()), Some(pair));
+            assert_eq!(crate::stored::decode::<Pair>(&pair.to_json()), Some(pair));
         }
     }
 

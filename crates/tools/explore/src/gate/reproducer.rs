@@ -2,6 +2,7 @@
 
 use rcsim_report::{Difference, Plain};
 use rcsim_scenario::{RunEnd, Scenario, Span};
+use serde::Deserialize;
 use serde_json::{Value, json};
 use thiserror::Error;
 
@@ -11,6 +12,7 @@ use super::pair::{Counts, Pair};
 use super::shown::Shown;
 use crate::difference::part;
 use crate::shrink::{ScenarioSize, ShrinkStop, shrink_against_base};
+use crate::stored::{INVALID, OrDefault};
 use crate::threads;
 
 /// A smaller scenario must keep the difference with this many seeds in a row, if the original does. With a single seed,
@@ -20,7 +22,8 @@ const STEADY_SEEDS: u64 = 3;
 const MEASURED_SEEDS: u64 = 6;
 
 /// A scenario in which only the patched build shows a mark.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[serde(try_from = "StoredReproducer")]
 pub struct Reproducer {
     /// The mark.
     pub mark: Mark,
@@ -233,29 +236,6 @@ impl Reproducer {
             "divergence": self.divergence,
         })
     }
-
-    pub(super) fn from_json(value: &Value) -> Option<Reproducer> {
-        let size = |index: usize| usize::try_from(value["before"][index].as_u64()?).ok();
-        let until = rcsim_scenario::Span::from_nanos(value["before"][4].as_u64()?);
-        let stops = [ShrinkStop::Minimal, ShrinkStop::Budget, ShrinkStop::Interrupted];
-        let text = value["scenario"].as_str()?;
-        Some(Reproducer {
-            mark: Mark::from_json(&value["mark"])?,
-            scenario: rcsim_scenario::parse(text, "scenario", &rcsim_runner::vocabulary()).ok()?,
-            example: value["example"].as_str()?.to_owned(),
-            before: ScenarioSize {
-                entries: size(0)?,
-                clients: size(1)?,
-                nodes: size(2)?,
-                settings: size(3)?,
-                until,
-            },
-            runs: value["runs"].as_u64()?,
-            stop: stops.into_iter().find(|stop| value["stop"] == stop_word(*stop))?,
-            counts: Counts::from_json(&value["counts"])?,
-            divergence: crate::outcome::texts(&value["divergence"]).collect(),
-        })
-    }
 }
 
 pub(super) const fn stop_word(stop: ShrinkStop) -> &'static str {
@@ -294,5 +274,39 @@ impl Oracle<'_> {
             (passes && pair.accuses(Side::Patched, self.mark))
                 .then(|| pair.example(Side::Patched, self.mark)),
         )
+    }
+}
+
+/// The stored form of a [`Reproducer`].
+#[derive(Deserialize)]
+struct StoredReproducer {
+    mark: Mark,
+    scenario: String,
+    example: String,
+    /// The numbers of entries, clients, nodes and settings before shrinking, and `until` in ns.
+    before: (usize, usize, usize, usize, u64),
+    runs: u64,
+    stop: String,
+    counts: Counts,
+    divergence: OrDefault<Vec<String>>,
+}
+
+impl TryFrom<StoredReproducer> for Reproducer {
+    type Error = &'static str;
+
+    fn try_from(stored: StoredReproducer) -> Result<Reproducer, &'static str> {
+        let (entries, clients, nodes, settings, until_ns) = stored.before;
+        let until = rcsim_scenario::Span::from_nanos(until_ns);
+        let stops = [ShrinkStop::Minimal, ShrinkStop::Budget, ShrinkStop::Interrupted];
+        Ok(Reproducer {
+            mark: stored.mark,
+            scenario: crate::stored::scenario(&stored.scenario)?,
+            example: stored.example,
+            before: ScenarioSize { entries, clients, nodes, settings, until },
+            runs: stored.runs,
+            stop: stops.into_iter().find(|stop| stored.stop == stop_word(*stop)).ok_or(INVALID)?,
+            counts: stored.counts,
+            divergence: stored.divergence.0,
+        })
     }
 }

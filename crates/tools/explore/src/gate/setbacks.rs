@@ -214,7 +214,7 @@ mod tests {
                 Shown { commands, ..Shown::default() },
             );
             assert_eq!(pair.accuses(Side::Patched, &Mark::new(Kind::Setback, VAIN_WAITS)), is_accused);
-            assert_eq!(Pair::from_json(&pair.to_json()), Some(pair));
+            assert_eq!(crate::stored::decode::<Pair>(&pair.to_json()), Some(pair));
         }
     }
 

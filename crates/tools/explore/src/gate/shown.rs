@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use rcsim_observe::{BinaryReport, Finding, FindingFacts, Summary, Verdict};
 use rcsim_runner::REPLY_ID;
 use rcsim_scenario::Scenario;
+use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::mark::{Mark, id_across_plans};
@@ -12,13 +13,15 @@ use super::setbacks::{self, Setback};
 use crate::compare::RunFigures;
 use crate::outcome::{RunConclusion, SeedResult};
 use crate::shrink::{has_only_drawn_entries, is_drawn_expectation};
+use crate::stored::OrDefault;
 
 /// An outage counts as longer if it exceeds one and a half times the other build's by this, in µs. Election delays
 /// alone vary by half a second.
 const OUTAGE_MARGIN_US: u64 = 1_000_000;
 
 /// What one run shows.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(from = "StoredShown")]
 pub(super) struct Shown {
     pub(super) fingerprint: String,
     /// Its marks; those of findings with their text.
@@ -155,24 +158,34 @@ impl Shown {
             self.setbacks.iter().map(|(it, count)| (it.key(), *count)).collect();
         json!({ "fingerprint": self.fingerprint, "marks": marks, "unobserved": self.unobserved, "outage_us": self.outage_us, "setbacks": setbacks, "error": self.error })
     }
+}
 
-    pub(super) fn from_json(value: &Value) -> Option<Shown> {
-        let mark = |entry: &Value| Some((Mark::from_json(&entry[0])?, entry[1].as_str()?.to_owned()));
-        let count = |(name, count): (&String, &Value)| Some((Setback::from(name.as_str()), count.as_u64()?));
-        Some(Shown {
-            fingerprint: value["fingerprint"].as_str()?.to_owned(),
-            marks: value["marks"].as_array()?.iter().map(mark).collect::<Option<_>>()?,
-            outage_us: value["outage_us"].as_u64()?,
-            // The folders of earlier releases have neither of these.
-            unobserved: crate::outcome::texts(&value["unobserved"]).collect(),
-            setbacks: value["setbacks"]
-                .as_object()
-                .into_iter()
-                .flatten()
-                .map(count)
-                .collect::<Option<_>>()?,
+/// The stored form of [`Shown`]. The folders of earlier releases have neither `unobserved` nor `setbacks`.
+#[derive(Deserialize)]
+struct StoredShown {
+    fingerprint: String,
+    marks: Vec<(Mark, String)>,
+    outage_us: u64,
+    unobserved: OrDefault<Vec<String>>,
+    setbacks: OrDefault<BTreeMap<String, u64>>,
+    error: Option<String>,
+}
+
+impl From<StoredShown> for Shown {
+    fn from(stored: StoredShown) -> Shown {
+        Shown {
+            fingerprint: stored.fingerprint,
+            marks: stored.marks.into_iter().collect(),
+            outage_us: stored.outage_us,
+            unobserved: stored.unobserved.0.into_iter().collect(),
+            setbacks: stored
+                .setbacks
+                .0
+                .iter()
+                .map(|(key, count)| (Setback::from(key.as_str()), *count))
+                .collect(),
             commands: setbacks::Commands::default(),
-            error: value["error"].as_str().map(str::to_owned),
-        })
+            error: stored.error,
+        }
     }
 }

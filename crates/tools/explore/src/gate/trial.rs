@@ -9,6 +9,7 @@
 use std::collections::BTreeSet;
 
 use rcsim_scenario::Scenario;
+use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::builds::Bench;
@@ -16,6 +17,7 @@ use super::mark::{Mark, Side};
 use super::pair::{Counts, Pair};
 use super::shown::Shown;
 use super::suspects::Case;
+use crate::stored::{AsText, INVALID, OrDefault};
 
 /// The score of a pair in which only the other build shows the mark.
 const CONTRADICTION: i64 = -4;
@@ -33,7 +35,8 @@ const MOST_PAIRS: u64 = 150;
 const MOST_STRAYS: usize = 2;
 
 /// The tests of one case.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[serde(try_from = "StoredTrial")]
 pub(super) struct GateTrial {
     /// Only the last one can be confirmed.
     pub(super) tests: Vec<Test>,
@@ -110,23 +113,6 @@ impl GateTrial {
             "tests": self.tests.iter().map(test).collect::<Value>(),
             "of_base": self.of_base.iter().map(Mark::to_json).collect::<Value>(),
         })
-    }
-
-    pub(super) fn from_json(value: &Value) -> Option<GateTrial> {
-        let test = |value: &Value| {
-            Some(Test {
-                side: Side::from_json(&value["side"])?,
-                mark: Mark::from_json(&value["mark"])?,
-                run_seed: value["run_seed"].as_str()?.parse().ok()?,
-                example: value["example"].as_str()?.to_owned(),
-                counts: Counts::from_json(&value["counts"])?,
-                is_confirmed: value["confirmed"].as_bool()?,
-                is_cut: value["cut"] == true,
-            })
-        };
-        let tests: Vec<Test> = value["tests"].as_array()?.iter().map(test).collect::<Option<_>>()?;
-        let of_base = value["of_base"].as_array()?.iter().map(Mark::from_json).collect::<Option<_>>()?;
-        (!tests.is_empty()).then_some(GateTrial { tests, of_base })
     }
 }
 
@@ -218,6 +204,48 @@ impl Runs<'_> {
             *known = self.bench.shown(side, &self.plan, self.seed.wrapping_add(index as u64), self.go_on);
         }
         known.as_ref()
+    }
+}
+
+/// The stored form of a [`GateTrial`].
+#[derive(Deserialize)]
+struct StoredTrial {
+    tests: Vec<StoredTest>,
+    of_base: Vec<Mark>,
+}
+
+/// The stored form of a [`Test`].
+#[derive(Deserialize)]
+struct StoredTest {
+    side: Side,
+    mark: Mark,
+    run_seed: AsText<u64>,
+    example: String,
+    counts: Counts,
+    confirmed: bool,
+    cut: OrDefault<bool>,
+}
+
+impl TryFrom<StoredTrial> for GateTrial {
+    type Error = &'static str;
+
+    fn try_from(stored: StoredTrial) -> Result<GateTrial, &'static str> {
+        if stored.tests.is_empty() {
+            return Err(INVALID);
+        }
+        let test = |it: StoredTest| Test {
+            side: it.side,
+            mark: it.mark,
+            run_seed: it.run_seed.0,
+            example: it.example,
+            counts: it.counts,
+            is_confirmed: it.confirmed,
+            is_cut: it.cut.0,
+        };
+        Ok(GateTrial {
+            tests: stored.tests.into_iter().map(test).collect(),
+            of_base: stored.of_base.into_iter().collect(),
+        })
     }
 }
 

@@ -6,10 +6,12 @@ use std::path::{Path, PathBuf};
 use rcsim_app_test::{InjectionResult, Outline, Results};
 use rcsim_process_api::Launcher;
 use rcsim_scenario::Scenario;
+use serde::Deserialize;
 use serde_json::{Value, json};
 
 use crate::folder::{FAILURES, FolderError, io};
 use crate::store::{Layout, OtherVersion, Store, StoreError, whole_lines};
+use crate::stored::decode;
 use crate::{BinaryRecord, EarlierResults, ProgramRecord, VERSION};
 
 const FILE: &str = "test-runs.jsonl";
@@ -27,6 +29,15 @@ struct Stored {
     head: Value,
     results: Results,
     store: Store,
+}
+
+/// The line of one run.
+#[derive(Deserialize)]
+struct StoredRun {
+    /// The index of its injection.
+    run: usize,
+    result: Value,
+    program: ProgramRecord,
 }
 
 impl SearchFolder {
@@ -178,13 +189,13 @@ impl Stored {
             Stored { head: lines.next().unwrap_or_default(), results: Results::default(), store };
         let count = Outline::from_json(&stored.head["outline"]).ok_or_else(|| damaged(1))?.injection_count();
         for (line, number) in lines.zip(2..) {
-            let index = line["run"].as_u64().filter(|index| *index < count as u64);
-            let read = index
-                .zip(InjectionResult::from_json(&line["result"]))
-                .zip(ProgramRecord::from_json(&line["program"]));
-            let ((index, result), program) = read.ok_or_else(|| damaged(number))?;
+            let StoredRun { run: index, result, program } = match decode::<StoredRun>(&line) {
+                Some(line) if line.run < count => line,
+                _ => return Err(damaged(number)),
+            };
+            let result = InjectionResult::from_json(&result).ok_or_else(|| damaged(number))?;
             stored.store.program.join(program).map_err(|change| other(stored.store.path(), &change))?;
-            stored.results.insert(index as usize, result);
+            stored.results.insert(index, result);
         }
         Ok(stored)
     }

@@ -3,6 +3,7 @@
 use rcsim_process_api::CodeLine;
 use rcsim_report::checks::Check;
 use rcsim_report::escape::in_line;
+use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::{PatchCoverage, PatchedFile};
@@ -79,26 +80,6 @@ impl PatchCoverage {
         json!({ "seeds": self.seeds, "lines_with_code": code, "lines_never_run": never_run, "files": files })
     }
 
-    pub(super) fn from_json(value: &Value) -> Option<PatchCoverage> {
-        let number = |value: &Value| u32::try_from(value.as_u64()?).ok();
-        let line = |line: &Value| {
-            let function = line["function"].as_str()?.to_owned();
-            let has_run = line["ran"].as_bool()?;
-            Some((number(&line["line"])?, CodeLine { function, has_run }))
-        };
-        let file = |file: &Value| {
-            Some(PatchedFile {
-                path: file["path"].as_str()?.to_owned(),
-                source: file["source"].as_str().map(Into::into),
-                code: file["code"].as_array()?.iter().map(line).collect::<Option<_>>()?,
-                without_code: file["without_code"].as_array()?.iter().map(number).collect::<Option<_>>()?,
-                removals: number(&file["removals"])?.into(),
-            })
-        };
-        let files = value["files"].as_array()?.iter().map(file).collect::<Option<_>>()?;
-        Some(PatchCoverage { files, seeds: value["seeds"].as_u64()? })
-    }
-
     /// The number of lines with code, and of those that never ran.
     fn counts(&self) -> (usize, usize) {
         let lines = || self.files.iter().flat_map(|file| file.code.values());
@@ -120,5 +101,44 @@ impl PatchedFile {
             (first, format!("{}:{first}{end} in {}", in_line(&self.path), in_line(&line.function)))
         };
         code.chunk_by(belong_together).filter(|stretch| !stretch[0].1.has_run).map(describe).collect()
+    }
+}
+
+/// The stored form of [`PatchCoverage`].
+#[derive(Deserialize)]
+pub(super) struct StoredPatch {
+    seeds: u64,
+    files: Vec<StoredFile>,
+}
+
+/// The stored form of a [`PatchedFile`].
+#[derive(Deserialize)]
+struct StoredFile {
+    path: String,
+    source: Option<String>,
+    code: Vec<StoredLine>,
+    without_code: Vec<u32>,
+    removals: u32,
+}
+
+/// The stored form of a [`CodeLine`], with its line number.
+#[derive(Deserialize)]
+struct StoredLine {
+    line: u32,
+    function: String,
+    ran: bool,
+}
+
+impl From<StoredPatch> for PatchCoverage {
+    fn from(stored: StoredPatch) -> PatchCoverage {
+        let line = |it: StoredLine| (it.line, CodeLine { function: it.function, has_run: it.ran });
+        let file = |it: StoredFile| PatchedFile {
+            path: it.path,
+            source: it.source.map(Into::into),
+            code: it.code.into_iter().map(line).collect(),
+            without_code: it.without_code.into_iter().collect(),
+            removals: it.removals.into(),
+        };
+        PatchCoverage { files: stored.files.into_iter().map(file).collect(), seeds: stored.seeds }
     }
 }

@@ -37,7 +37,7 @@ fn lines_that_never_ran_are_told_apart_from_those_that_cannot_be_measured() {
 #[test]
 fn stored_parts_add_up_unless_they_are_about_another_patch() {
     let mut sum = after(&[2, 3]);
-    sum.add(&PatchCoverage::from_json(&after(&[5]).to_json()).unwrap());
+    sum.add(&crate::stored::decode::<PatchCoverage>(&after(&[5]).to_json()).unwrap());
     let mut other = find(&DIFF.replace("tests/", "docs/"), &[source("/b/src/f.c", &[])], SOURCE).unwrap();
     other.add_runs(&[], 1);
     sum.add(&other);

@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 
 use super::{Mark, without_numbers};
 use crate::signature::{Cause, Signature};
+use crate::stored::INVALID;
 
 /// Two marks as earlier releases stored them, each with the word that selects it and its present name.
 const RENAMED: [(&str, &str, &str); 2] = [
@@ -96,12 +97,6 @@ impl Mark {
         json!([self.kind(), self.name()])
     }
 
-    pub(in crate::gate) fn from_json(value: &Value) -> Option<Mark> {
-        let (kind, _) = Kind::WORDS.into_iter().find(|(_, word)| value[0] == *word)?;
-        let name = value[1].as_str()?;
-        Mark::parse(kind, RENAMED.iter().find(|(old, ..)| *old == name).map_or(name, |(.., new)| new))
-    }
-
     #[cfg(test)]
     pub(in crate::gate) fn new(kind: Kind, name: &str) -> Mark {
         Mark::parse(kind, name).expect("a gate stores such a name")
@@ -131,6 +126,18 @@ impl Mark {
     }
 }
 
+impl TryFrom<(String, String)> for Mark {
+    type Error = &'static str;
+
+    /// Reads the kind and the name that [`Mark::to_json`] has written.
+    fn try_from(stored: (String, String)) -> Result<Mark, &'static str> {
+        let (word, name) = stored;
+        let (kind, _) = Kind::WORDS.into_iter().find(|(_, known)| *known == word).ok_or(INVALID)?;
+        let name = RENAMED.iter().find(|(old, ..)| *old == name).map_or(name.as_str(), |(.., new)| new);
+        Mark::parse(kind, name).ok_or(INVALID)
+    }
+}
+
 fn signature(name: &str) -> Option<Signature> {
     let with_case = name.split_once(": ").map(|(id, case)| (id, Cause::Case(case.to_owned())));
     let known = || name.rsplit_once(" as ").map(|(id, weakness)| (id, Cause::Weakness(weakness.to_owned())));
@@ -144,7 +151,7 @@ mod tests {
     #[test]
     fn a_stored_impossible_reply_is_the_mark_of_its_invariant() {
         let stored = json!(["finding", "transaction: EXEC ran other commands than the client sent"]);
-        let mark = Mark::from_json(&stored).expect("it is a mark");
+        let mark = crate::stored::decode::<Mark>(&stored).expect("it is a mark");
         assert_eq!(mark, Mark::new(Kind::Finding, "S30: violated"));
         assert_eq!(["transaction", "S30", "reply-type"].map(|name| mark.is_named(name)), [true, true, false]);
     }
@@ -169,7 +176,10 @@ mod tests {
             ["inconclusive", "unknown"],
             ["difference", "fingerprint"],
         ]) {
-            assert_eq!(Mark::from_json(&json!(stored)).map(|mark| mark.to_json()), Some(json!(stored)));
+            assert_eq!(
+                crate::stored::decode::<Mark>(&json!(stored)).map(|mark| mark.to_json()),
+                Some(json!(stored))
+            );
         }
     }
 }
