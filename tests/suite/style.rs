@@ -20,15 +20,15 @@ const FORMS: [Form; 4] = [
     Form { advice: "give each binding a `let` of its own", most: 11, begins_at: is_packed_let },
     Form {
         advice: "write an `if` instead of a filter that ignores its item",
-        most: 283,
+        most: 14,
         begins_at: is_blind_filter,
     },
     Form {
         advice: "pass a struct, or several parameters, instead of a tuple",
-        most: 106,
+        most: 1,
         begins_at: has_tuple_parameter,
     },
-    Form { advice: "split the function, which has over 70 lines", most: 44, begins_at: is_long_function },
+    Form { advice: "split the function, which has over 70 lines", most: 5, begins_at: is_long_function },
 ];
 
 fn is_packed_let(lines: &[&str]) -> bool {

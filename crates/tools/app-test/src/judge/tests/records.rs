@@ -22,6 +22,7 @@ use rcsim_observe::{Application, Judgement, Place, RequestEnd, RequestSubject, S
 use rcsim_protocol::key_hash::digest;
 use rcsim_protocol::{Command, Reply};
 use rcsim_scenario::{Plan, Scenario, Span};
+use serde_json::json;
 
 use crate::fault::{Dose, Fault, RequestTrigger};
 use crate::suite::{Suite, TestReport};
