@@ -129,6 +129,15 @@ impl Judgement {
         self.details.best_confirmation.is_some_and(|best| best >= replicas)
     }
 
+    /// Adds the largest number of replicas that WAIT has reported for a write. The method is released, but rcsim itself
+    /// sets [`RunDetails::best_confirmation`].
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_best_confirmation(mut self, best_confirmation: Option<u32>) -> Judgement {
+        self.details.best_confirmation = best_confirmation;
+        self
+    }
+
     /// The user's own programs and hosts, in the order of their first start.
     pub fn applications(&self) -> &[Application] {
         &self.details.applications

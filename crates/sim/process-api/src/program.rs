@@ -1,10 +1,10 @@
 //! A user's own program, which runs on the same kernel as a server.
 
+use core::time::Duration;
 use std::fmt::Debug;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::sync::mpsc::Sender;
-use std::time::Duration;
 
 use crate::{BinaryError, BinaryProcess, HostFiles, LeftFiles, SocketId};
 

@@ -300,8 +300,16 @@ impl Scenario {
         }
     }
 
+    /// Appends a generated entry. The method is released, but rcsim itself uses [`Scenario::push_planned`].
+    #[doc(hidden)]
+    pub fn push_drawn(&mut self, entry: Entry, origin: Origin) {
+        self.cluster.origins.insert(entry.id.clone(), origin);
+        self.timeline.push(entry);
+    }
+
     /// Narrows down the fault of the entry with this id.
-    pub(crate) fn set_aim(&mut self, id: String, aim: Aim) {
+    #[doc(hidden)]
+    pub fn set_aim(&mut self, id: String, aim: Aim) {
         if aim == Aim::Child
             && let Some(Entry { action: Action::Crash(who), .. }) =
                 self.timeline.iter_mut().find(|it| it.id == id)

@@ -71,7 +71,13 @@ impl SearchFolder {
         let path = Self::file_in(folder);
         fs::create_dir_all(folder).map_err(|error| io("write", &path, &error).to_string())?;
         let mut store = Store::lock(folder, LAYOUT, OtherVersion::Refuse).map_err(in_words)?;
-        if !fs::metadata(&path).is_ok_and(|file| file.len() > 0) {
+        // Any other error must not pass for an empty file, because the results would then be overwritten.
+        let is_new = match fs::metadata(&path) {
+            Ok(file) => file.len() == 0,
+            Err(error) if error.kind() == std::io::ErrorKind::NotFound => true,
+            Err(error) => return Err(io("read", &path, &error).to_string()),
+        };
+        if is_new {
             store.append(&head.to_string()).map_err(in_words)?;
             return Ok((SearchFolder { store }, Results::default()));
         }
