@@ -129,7 +129,7 @@ impl Mark {
 impl TryFrom<(String, String)> for Mark {
     type Error = &'static str;
 
-    /// Reads the kind and the name that [`Mark::to_json`] has written.
+    /// Reads the kind and the name that `Mark::to_json` has written.
     fn try_from(stored: (String, String)) -> Result<Mark, &'static str> {
         let (word, name) = stored;
         let (kind, _) = Kind::WORDS.into_iter().find(|(_, known)| *known == word).ok_or(INVALID)?;
