@@ -87,7 +87,11 @@ impl<'a> Output<'a> {
 
     /// Whether the request in this evidence was sent after the quoted failure, and so cannot have caused it.
     pub(super) fn is_too_late(&self, evidence: &Evidence<'_>) -> bool {
-        let failed_ns = self.quoted().and_then(|it| self.reported_time_ns(it));
+        let failed_ns = match &self.failures[..] {
+            // Without a report, a printed mark does not show which of several tests it belongs to.
+            [only] if only.test.is_some() => self.time_of_failure_ns(),
+            _ => self.quoted().and_then(|it| self.reported_time_ns(it)),
+        };
         failed_ns.zip(evidence.witness).is_some_and(|(failed_ns, (_, request))| request.sent_ns > failed_ns)
     }
 

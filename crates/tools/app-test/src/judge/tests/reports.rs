@@ -1,5 +1,6 @@
 //! Runs whose test runner has written a report.
 
+use rcsim_observe::summary::Said;
 use serde_json::{Value, json};
 
 use super::*;
@@ -155,6 +156,27 @@ fn what_happens_only_after_a_test_has_failed_is_not_its_cause() {
             let control = observed(&[Reset], case.calm, PASSES);
             assert_eq!(rule_of(&case.judge(&run, &control, Backend::Model)), expected, "{rule}");
         }
+    }
+}
+
+#[test]
+fn without_a_report_the_mark_of_the_only_failed_test_shows_what_came_after_it() {
+    let above = "=".repeat(70);
+    let below = "-".repeat(70);
+    let traceback = format!("Traceback (most recent call last):\n{CHECK}\n\n");
+    let failure = |name: &str| format!("{above}\nFAIL: {name} (t.Cart.{name})\n{below}\n{traceback}");
+    let one = failure("test_sums");
+    let two = one.clone() + &failure("test_adds");
+    let case = case_of("lost-write");
+    for (failures, marked_ns, expected) in
+        [(&one, 1000 * SECOND_NS, "lost-write"), (&one, 0, "after-retry"), (&two, 0, "lost-write")]
+    {
+        let mut run = observed(&[case.fault], case.record, &format!("..F\n{failures}"));
+        let said = |at_ns, text: String| Said { at_ns, is_error: true, text };
+        run.summary.programs[0].output =
+            vec![said(marked_ns, "..F".to_owned()), said(1000 * SECOND_NS, format!("\n{failures}"))];
+        let control = observed(&[Reset], case.calm, PASSES);
+        assert_eq!(rule_of(&case.judge(&run, &control, Backend::Model)), expected, "{failures}");
     }
 }
 
