@@ -77,7 +77,9 @@ pub(super) fn compare(sides: &mut CommandSides, defaults: &BTreeMap<String, Stri
         if NOT_SET.iter().any(|(_, names)| names.contains(&name)) {
             return Ok(());
         }
-        let compared = VALUES.iter().try_for_each(|value| {
+        // With a timeout of one second, each side would close the idle connections at a moment of its own.
+        let mut values = VALUES.iter().filter(|value| name != "timeout" || **value != "1");
+        let compared = values.try_for_each(|value| {
             sides.trail.clear();
             sides.say(0, &Command::new(["CONFIG", "SET", name, value]))?;
             sides.say(0, &get)
