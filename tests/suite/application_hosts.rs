@@ -207,7 +207,8 @@ fn a_request_to_an_isolated_master_meets_the_fault_although_it_is_served() {
 fn check_slow_reader(mut bench: Bench) {
     bench.ask("CONFIG SET client-output-buffer-limit 'normal 2mb 0 0'\r\nSETRANGE b 499999 x\r\n");
     bench.cluster.host_limit_buffers(bench.host, bench.stream);
-    let replies = Vec::from_iter((0..20).map(|_| bench.ask("GET b\r\n")));
+    // Valkey 9 does not count the reply to a GET of such a long string (CM-40).
+    let replies = Vec::from_iter((0..20).map(|_| bench.ask("GETRANGE b 0 -1\r\n")));
     assert!(replies.iter().any(|reply| reply.ends_with("<end>")));
     assert!(replies.concat().len() < 5_000_000);
 }
