@@ -26,6 +26,16 @@ fn no_output_has_a_secret_that_an_error_quotes() {
 
 #[test]
 #[ignore = "slow"]
+fn the_findings_of_an_earlier_search_do_not_change_the_next_run() {
+    let folder = workplace("suite-own-output");
+    bash(&folder, &format!("rcsim test --shard 1/99 -- {SHOP} counts"), 1);
+    assert!(folder.join("rcsim-failures").is_dir());
+    let program = "import os; assert sorted(os.listdir()) == ['lost.json', 'python', 'shop.py']";
+    bash(&folder, &format!(r#"rcsim run -- ./python -S -c "{program}""#), 0);
+}
+
+#[test]
+#[ignore = "slow"]
 fn the_replay_of_a_finding_has_no_secret() {
     let folder = workplace("suite-replay-secrets");
     let test = format!("rcsim test --env TOKEN --shard 1/99 --html x.html -- {SHOP} fails_with_its_token");

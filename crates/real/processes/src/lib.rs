@@ -77,6 +77,9 @@ pub fn open(path: &Path) -> Result<Arc<dyn Binary>, BinaryError> {
     )))
 }
 
+/// The folder in which `rcsim test` saves its findings by default. Programs do not see it when they list a directory.
+pub const FAILURES_FOLDER: &str = "rcsim-failures";
+
 /// Starts users' programs. It reads each of the machine's files once, so all of its runs see the same contents.
 pub fn launcher() -> Arc<dyn Launcher> {
     Arc::<platform::Programs>::default()

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use rcsim_app_test::{Accepted, FailOn, Outline, Report, Results, RunLimit};
+use rcsim_processes::FAILURES_FOLDER;
 use rcsim_report::shell;
 
 use super::add_whole_runs;
@@ -14,8 +15,6 @@ use crate::interrupt;
 use crate::output::checks;
 use crate::output::destination::Destination;
 use crate::output::terminal::{Ansi, Terminal};
-
-const DEFAULT_FOLDER: &str = "rcsim-failures";
 
 /// The options that `test` and `merge` have for their output.
 pub(super) struct OutputOptions<'a> {
@@ -114,7 +113,7 @@ impl Output {
                 .map(|path| ExpectedFile::open(path, options.is_resumed))
                 .transpose()?,
             page: options.page.map(Destination::open).transpose()?,
-            failures: options.folder.map_or(DEFAULT_FOLDER.into(), |folder| folder.join("failures")),
+            failures: options.folder.map_or(FAILURES_FOLDER.into(), |folder| folder.join("failures")),
         })
     }
 

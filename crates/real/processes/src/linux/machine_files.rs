@@ -10,6 +10,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use xxhash_rust::xxh3::{Xxh3, xxh3_64};
 
+use crate::FAILURES_FOLDER;
+
 /// Answers by path.
 type Cache<T> = Mutex<BTreeMap<String, T>>;
 
@@ -54,7 +56,9 @@ impl MachineFiles {
             let entries = fs::read_dir(path).into_iter().flatten().flatten();
             let entries = entries
                 .filter(|it| it.file_type().is_ok_and(|it| it.is_dir() || it.is_file() || it.is_symlink()));
-            entries.filter_map(|entry| entry.file_name().into_string().ok()).collect()
+            let names = entries.filter_map(|entry| entry.file_name().into_string().ok());
+            // Jest reads every file of a project, so the findings of one search would shift the times of the next.
+            names.filter(|name| name != FAILURES_FOLDER).collect()
         })
     }
 
