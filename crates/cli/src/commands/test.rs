@@ -112,6 +112,7 @@ pub(crate) fn test(arguments: &TestArguments, terminal: &Terminal) -> Result<Exi
     }
     let session = Session { arguments, venue: &*venue, repeat: &repeat, terminal };
     let output = Output::open(&OutputOptions::of_test(arguments, folder))?;
+    announce_accepted_findings(arguments);
     let spinner = Spinner::new(planning::PROGRESS, terminal);
     let planned = planning::plan(&session, saved, kind, &spinner);
     if interrupt::was_pressed() {
@@ -262,6 +263,14 @@ fn with_runner_options(arguments: &TestArguments) -> (TestArguments, CommandKind
         real_time::switch_off_test_cache(&mut arguments.program.words);
     }
     (arguments, kind)
+}
+
+/// One more file in the project shifts the times of a test runner that scans it. Later searches see the file of
+/// `--write-expected`, so this one must see it too, or they could find what it has not accepted.
+fn announce_accepted_findings(arguments: &TestArguments) {
+    if let Some(path) = &arguments.write_expected {
+        program_inputs::launcher().announce_file(&used_files::resolved(path).to_string_lossy());
+    }
 }
 
 fn move_earlier_results(folder: &Path, head: &Value, terminal: &Terminal) -> Result<(), CommandError> {

@@ -36,6 +36,19 @@ fn the_findings_of_an_earlier_search_do_not_change_the_next_run() {
 
 #[test]
 #[ignore = "slow"]
+fn the_search_that_writes_accepted_findings_sees_the_same_files_as_later_ones() {
+    let folder = workplace("suite-own-accepted");
+    let script = format!(
+        r#"echo "import os; os.stat('known.txt'); assert 'known.txt' in os.listdir()" | cat - shop.py >lists.py
+        rcsim test --write-expected known.txt --shard 1/99 -- ./python -S lists.py counts || [ $? = 1 ]
+        rcsim test --expect known.txt --shard 1/99 -- ./python -S lists.py counts
+        rcsim test --write-expected other.txt -- {SHOP} does_not_exist || [ ! -e other.txt ]"#
+    );
+    bash(&folder, &script, 0);
+}
+
+#[test]
+#[ignore = "slow"]
 fn the_replay_of_a_finding_has_no_secret() {
     let folder = workplace("suite-replay-secrets");
     let test = format!("rcsim test --env TOKEN --shard 1/99 --html x.html -- {SHOP} fails_with_its_token");

@@ -19,6 +19,10 @@ pub trait Launcher: Debug + Send + Sync {
     /// Makes each process that starts from now on send its files when it is dropped; `None` ends that.
     fn send_files_to(&self, _collector: Option<Sender<LeftFiles>>) {}
 
+    /// Makes programs see an empty file at this path, if it has none yet. The path is absolute, and has no links.
+    /// Call it before the first program starts.
+    fn announce_file(&self, _path: &str) {}
+
     /// A launcher that records the first run of a program, and forks later ones from it where their inputs first differ.
     /// The runs stay the same, but fail with an error if the program is nondeterministic.
     fn with_branches(&self) -> Arc<dyn Launcher>;

@@ -200,6 +200,10 @@ impl Launcher for Programs {
         *lock(&self.collector) = collector;
     }
 
+    fn announce_file(&self, path: &str) {
+        self.files.announce(path);
+    }
+
     fn dependencies(&self) -> Vec<Dependency> {
         let mut all = Project::of(&self.files).dependencies();
         all.extend(lock(&self.commands).keys().cloned().map(Dependency::Command));

@@ -15,6 +15,8 @@ use crate::FAILURES_FOLDER;
 /// Answers by path.
 type Cache<T> = Mutex<BTreeMap<String, T>>;
 
+const EMPTY_FILE: Status = Status { length: 0, mode: 0o100_644, modified_ns: 0 };
+
 #[derive(Default)]
 pub(super) struct MachineFiles {
     entries: Cache<Option<Entry>>,
@@ -22,6 +24,8 @@ pub(super) struct MachineFiles {
     contents: Cache<Option<Arc<Content>>>,
     /// The files that Linux or its loader has read for a program.
     loaded: Mutex<BTreeSet<String>>,
+    /// The files that do not exist yet, but that programs see as empty files.
+    announced: Mutex<BTreeSet<String>>,
 }
 
 /// Devices, pipes and sockets are left out: reading them would have an effect.
@@ -46,7 +50,17 @@ pub(super) struct Content {
 }
 
 impl MachineFiles {
+    /// Makes a missing file appear as an empty one. The path is absolute, and has no links.
+    pub(super) fn announce(&self, path: &str) {
+        if fs::symlink_metadata(path).is_err() {
+            lock(&self.announced).insert(path.to_owned());
+        }
+    }
+
     pub(super) fn entry(&self, path: &str) -> Option<Entry> {
+        if self.is_announced(path) {
+            return Some(Entry::File(EMPTY_FILE));
+        }
         remember(&self.entries, path, &|| read_entry(path))
     }
 
@@ -58,13 +72,25 @@ impl MachineFiles {
                 .filter(|it| it.file_type().is_ok_and(|it| it.is_dir() || it.is_file() || it.is_symlink()));
             let names = entries.filter_map(|entry| entry.file_name().into_string().ok());
             // Jest reads every file of a project, so the findings of one search would shift the times of the next.
-            names.filter(|name| name != FAILURES_FOLDER).collect()
+            let names = names.filter(|name| name != FAILURES_FOLDER);
+            names.chain(self.announced_names(path)).collect()
         })
+    }
+
+    fn is_announced(&self, path: &str) -> bool {
+        lock(&self.announced).contains(path)
+    }
+
+    /// The names of the announced files in a directory, whose path ends with a slash.
+    fn announced_names(&self, directory: &str) -> Vec<String> {
+        let announced = lock(&self.announced);
+        let below = announced.iter().filter_map(|path| path.strip_prefix(directory));
+        below.filter(|name| !name.contains('/')).map(str::to_owned).collect()
     }
 
     pub(super) fn content(&self, path: &str) -> Option<Arc<Content>> {
         remember(&self.contents, path, &|| {
-            let bytes = fs::read(path).ok()?;
+            let bytes = if self.is_announced(path) { Vec::new() } else { fs::read(path).ok()? };
             Some(Arc::new(Content { digest: xxh3_64(&bytes), bytes }))
         })
     }
