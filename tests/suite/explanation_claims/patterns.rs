@@ -257,7 +257,7 @@ pub(super) const PATTERNS: &[(&str, Check)] = &[
         q.were_lost(w[0], w[1], w[2], w[3])
     }),
     ("{} acknowledged 1 lost write at {}: {}", |q, w| q.were_lost(w[0], "1", w[1], w[1])),
-    ("{} more writes were lost in other ways; {}", |q, w| {
+    ("{} more writes were lost on other nodes or in other ways; {}", |q, w| {
         Some(w[0].parse::<usize>().ok()? < q.run.losses.len())
     }),
     ("{} did not notice until {} that the cluster was down", |q, w| {
