@@ -15,7 +15,8 @@ use crate::FAILURES_FOLDER;
 /// Answers by path.
 type Cache<T> = Mutex<BTreeMap<String, T>>;
 
-/// Its time has a fraction, like that of a real file. Node.js stores a whole number differently, which changes the run.
+/// The status of an announced file. Its time resembles that of a real file, because the time 0 can change the run of a
+/// Node.js program.
 const EMPTY_FILE: Status = Status { length: 0, mode: 0o100_644, modified_ns: 1_700_000_000_123_456_789 };
 
 #[derive(Default)]
