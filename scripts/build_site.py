@@ -26,7 +26,6 @@ TARGET = Path(os.environ.get("CARGO_TARGET_DIR", ROOT / "target")).resolve()
 LAB_PAGE = "live-lab"
 # These show how to crash real servers, whose maintainers must hear of it first.
 WITHHELD = ("upstream", "scripts/reproduce-bug")
-POINTER = "# This page has moved\n"
 # Fenced blocks and code spans come first, so that a link inside them is left alone.
 CODE_OR_LINK = re.compile(r"^```.*?^```|`[^`\n]*`|\]\((?P<target>[^)\s]+)\)", re.DOTALL | re.MULTILINE)
 # Text for the site only is a comment in plain Markdown.
@@ -85,8 +84,6 @@ def stage(book: Path) -> None:
     listed: list[str] = []
     summary = relink("docs/SUMMARY.md", markdown_of("docs/SUMMARY.md"), listed)
     pages = {page.relative_to(ROOT).as_posix() for page in (ROOT / "docs").rglob("*.md")}
-    # The site has a redirect (book.toml) where the repository has a pointer to a moved page.
-    pages = {page for page in pages if not markdown_of(page).startswith(POINTER)}
     if missing := sorted(pages - {"docs/SUMMARY.md", *listed}):
         sys.exit(f"error: add these pages to docs/SUMMARY.md: {', '.join(missing)}")
     pending = [*listed, "docs/SUMMARY.md"]

@@ -9,7 +9,7 @@
 //! | `scenarios` | does every committed scenario pass, with its golden fingerprint? |
 //! | `determinism` | is a run a value, with and without observers, with one and with several threads, codec or not? |
 //! | `explanations` | does the explanation of every finding go back to the timeline, and name what decided? |
-//! | `compatibility`, `released_api` | do tests that users wrote with earlier releases of the library still compile and work? |
+//! | `compatibility_…` | do the documented programs of the last release, and earlier orders, still work? |
 //! | `binaries` | do real server binaries run in virtual time, under the same faults and judges? |
 //! | `conformance` | do replies have the texts and shapes of real servers? |
 //! | `gateway` | the real redis-cli on simulated nodes |
@@ -54,10 +54,10 @@ mod bench;
 mod binaries;
 mod bugs;
 mod committed;
-#[path = "../compatibility/library.rs"]
-mod compatibility;
 #[path = "../compatibility/0.3/orders.rs"]
 mod compatibility_0_3;
+#[path = "../compatibility/0.6/library/mod.rs"]
+mod compatibility_0_6;
 mod conformance;
 mod crash_walk;
 mod determinism;
@@ -102,11 +102,6 @@ mod recipes;
 mod recorded;
 mod recorded_state;
 mod redis_rs;
-#[macro_use]
-#[path = "../compatibility/surface/mod.rs"]
-mod released_api;
-#[path = "../compatibility/0.3/surface.rs"]
-mod released_api_0_3;
 mod releases;
 mod repository;
 mod requests;

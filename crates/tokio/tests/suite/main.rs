@@ -3,14 +3,14 @@
 #![allow(unexpected_cfgs, reason = "users set `tokio_unstable`")]
 
 mod clients;
+#[path = "../../../../tests/compatibility/0.6/tokio/mod.rs"]
+mod compatibility_0_6;
 mod guide;
 mod hosts;
 mod isolation;
 mod programs;
 mod properties;
 mod random_faults;
-#[path = "../../../../tests/compatibility/0.4/tokio.rs"]
-mod released_api;
 mod repetition;
 mod search;
 
