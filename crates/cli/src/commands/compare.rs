@@ -45,7 +45,7 @@ pub(crate) fn compare(arguments: &CompareArguments, terminal: &Terminal) -> Resu
     let earlier = done.clone();
     let mut failure = None;
     let jobs = arguments.parallel.jobs();
-    let all = comparison.variants.len() as u64 * comparison.seeds.count();
+    let all = comparison.seeds.count().saturating_mul(comparison.variants.len() as u64);
     let spinner = Spinner::new("comparing", terminal);
     let ran = comparison.run(&servers, jobs, interrupted, &earlier, &mut |run, figures| {
         if let Some(file) = &mut file {

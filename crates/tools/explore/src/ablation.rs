@@ -141,16 +141,14 @@ pub fn search(rules: RuleSet, trials: &[RuleTrial], seeds: Seeds, control: &Cont
 /// Runs every trial with every seed without the rules, ordered by seed.
 pub fn ablate(rules: RuleSet, trials: &[RuleTrial], seeds: Seeds, control: &Control<'_>) -> Ablated {
     let go_on = || !control.interrupted.load(std::sync::atomic::Ordering::Relaxed);
-    let items: Vec<(u64, usize)> =
-        seeds.iter().flat_map(|seed| (0..trials.len()).map(move |trial| (seed, trial))).collect();
+    let mut items = seeds.iter().flat_map(|seed| (0..trials.len()).map(move |trial| (seed, trial)));
     let mut ablated = Ablated::default();
-    threads::for_each(
+    threads::for_each_lazily(
         control.jobs,
-        &items,
+        &mut items,
         &go_on,
-        &|&(seed, trial)| missed(rules, &trials[trial].scenario, seed, &go_on),
-        &mut |index, findings: Vec<GroupedFinding>| {
-            let (seed, trial) = items[index];
+        &|(seed, trial)| missed(rules, &trials[trial].scenario, seed, &go_on),
+        &mut |(seed, trial), findings: Vec<GroupedFinding>| {
             ablated.runs += 1;
             if !findings.is_empty() {
                 ablated.broken.push(BrokenSeed { seed, trial, findings });

@@ -114,40 +114,40 @@ impl Comparison {
     ) -> Result<(), FailedRun> {
         // Seed by seed, so that an early end leaves all variants with the same ones.
         let all = self.seeds.iter().flat_map(|seed| (0..self.variants.len()).map(move |index| (index, seed)));
-        let left: Vec<(usize, u64)> = all.filter(|run| !done.contains_key(run)).collect();
+        let mut left = all.filter(|run| !done.contains_key(run));
         let go_on = || !interrupted.load(Ordering::Relaxed);
         let failed_run = FirstFailure::default();
-        let work = |(index, seed): &(usize, u64)| {
+        let work = |(index, seed): (usize, u64)| {
             // Known weaknesses are stored apart, so that a file of results serves either way to count them. The story
             // has the reason why a run is inconclusive.
             let options = Options {
                 keep: Keep::Story,
                 until_ns: self.until.map(Span::as_nanos),
-                ..Options::seeded(*seed)
+                ..Options::seeded(seed)
             };
-            let variant = &self.variants[*index];
+            let variant = &self.variants[index];
             let run = threads::guarded(|| {
                 // All variants get the plan that is drawn for the servers of the first.
-                let mut plan = rcsim_runner::plan_for(&variant.scenario, *seed, &servers[0])?;
-                if let Some((until, end)) = self.extension(variant, *seed, &servers[0])? {
+                let mut plan = rcsim_runner::plan_for(&variant.scenario, seed, &servers[0])?;
+                if let Some((until, end)) = self.extension(variant, seed, &servers[0])? {
                     plan.until = until;
                     plan.set_end(end);
                 }
-                let run = rcsim_runner::run_with_servers(&plan, &options, &servers[*index], &go_on, &mut ());
+                let run = rcsim_runner::run_with_servers(&plan, &options, &servers[index], &go_on, &mut ());
                 run.map(|(summary, report)| RunFigures {
                     cost: Some(RunCost::of(&summary, &plan, &options)),
                     ..RunFigures::of(&summary, &report)
                 })
             });
             let figures = go_on().then(|| run.unwrap_or_else(|_| Ok(RunFigures::of_bug())));
-            failed_run.catch(*seed, *index, figures.transpose())
+            failed_run.catch(seed, index, figures.transpose())
         };
-        threads::for_each(
+        threads::for_each_lazily(
             jobs,
-            &left,
+            &mut left,
             &|| go_on() && failed_run.is_empty(),
             &work,
-            &mut |index, figures| take(left[index], figures),
+            take,
             &mut || {},
         );
         failed_run.into_result()

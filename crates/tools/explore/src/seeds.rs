@@ -69,6 +69,11 @@ impl Seeds {
         self.first <= seed && seed <= self.last()
     }
 
+    /// The seed at this position, counted from 0.
+    pub(crate) fn get(self, position: u64) -> Option<u64> {
+        (position < self.count).then(|| self.first + position)
+    }
+
     /// All seeds, in order.
     pub fn iter(self) -> impl Iterator<Item = u64> {
         self.first..=self.last()

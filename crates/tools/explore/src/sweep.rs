@@ -258,18 +258,19 @@ impl<'a> SweepRecorder<'a> {
         let sweep = self.sweep;
         let control = self.control;
         let watch = self.watch;
-        let seeds: Vec<u64> = sweep.seeds.iter().filter(|seed| !self.done.contains(seed)).collect();
+        let done = std::mem::take(&mut self.done);
+        let mut seeds = sweep.seeds.iter().filter(|seed| !done.contains(seed));
         let go_on = || !control.interrupted.load(Ordering::Relaxed);
         let in_budget = || control.budget.is_none_or(|budget| watch.elapsed() < budget);
         let cannot_write = AtomicBool::new(false);
         let mut failure = None;
         let failed_run = FirstFailure::default();
         let book = RefCell::new(self);
-        threads::for_each(
+        threads::for_each_lazily(
             control.jobs,
-            &seeds,
+            &mut seeds,
             &|| go_on() && in_budget() && !cannot_write.load(Ordering::Relaxed) && failed_run.is_empty(),
-            &|seed| failed_run.catch(*seed, 0, sweep.outcome(*seed, servers, &go_on)),
+            &|seed| failed_run.catch(seed, 0, sweep.outcome(seed, servers, &go_on)),
             &mut |_, outcome| {
                 let written = book.borrow_mut().write_down(&outcome);
                 cannot_write.fetch_or(written.is_err(), Ordering::Relaxed);

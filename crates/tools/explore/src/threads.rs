@@ -5,7 +5,6 @@
 
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::Mutex;
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread;
 use std::time::Duration;
@@ -29,18 +28,33 @@ pub(crate) fn for_each<T: Sync, R: Send>(
     take: &mut dyn FnMut(usize, R),
     tick: &mut dyn FnMut(),
 ) {
-    let next = AtomicUsize::new(0);
+    for_each_lazily(jobs, &mut (0..items.len()), go_on, &|index| work(&items[index]), take, tick);
+}
+
+/// Like [`for_each`], but an item is made only when a thread is free for it, and `take` gets the item itself. So the
+/// memory does not depend on the number of items, which a user may choose far beyond what can ever run.
+pub(crate) fn for_each_lazily<T: Copy + Send, R: Send>(
+    jobs: usize,
+    items: &mut (dyn Iterator<Item = T> + Send),
+    go_on: &(dyn Fn() -> bool + Sync),
+    work: &(dyn Fn(T) -> Option<R> + Sync),
+    take: &mut dyn FnMut(T, R),
+    tick: &mut dyn FnMut(),
+) {
+    // No thread is started without an item for it.
+    let first_items = Vec::from_iter((&mut *items).take(jobs.max(1)));
+    let workers = first_items.len();
+    let items = Mutex::new(first_items.into_iter().chain(items));
+    let next_item = &|| items.lock().ok()?.next();
     let (sender, results) = mpsc::channel();
     thread::scope(|scope| {
-        for _ in 0..jobs.clamp(1, items.len().max(1)) {
+        for _ in 0..workers {
             let sender = sender.clone();
-            let next = &next;
             scope.spawn(move || {
                 while go_on() {
-                    let index = next.fetch_add(1, Ordering::Relaxed);
-                    let Some(item) = items.get(index) else { break };
+                    let Some(item) = next_item() else { break };
                     let Some(result) = work(item) else { break };
-                    if sender.send((index, result)).is_err() {
+                    if sender.send((item, result)).is_err() {
                         break;
                     }
                 }
@@ -49,8 +63,8 @@ pub(crate) fn for_each<T: Sync, R: Send>(
         drop(sender);
         loop {
             match results.recv_timeout(TICK) {
-                Ok((index, result)) => {
-                    take(index, result);
+                Ok((item, result)) => {
+                    take(item, result);
                     tick();
                 }
                 Err(RecvTimeoutError::Timeout) => tick(),
@@ -121,7 +135,7 @@ pub(crate) fn guarded<R>(work: impl FnOnce() -> R) -> Result<R, String> {
 
 #[cfg(test)]
 mod tests {
-    use std::sync::atomic::AtomicBool;
+    use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
     use super::*;
 

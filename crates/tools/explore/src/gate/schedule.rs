@@ -46,7 +46,6 @@ pub(super) fn run(
     let stored = folder.as_mut().map(|folder| Evidence::read(folder, &mut |result| tally.add(result)));
     let evidence = Evidence { is_settled: false, ..stored.transpose()?.unwrap_or_default() };
     let clock = Clock { control, timer: SweepTimer::start(), is_decided: AtomicBool::new(false) };
-    let order: Vec<u64> = gate.sweep.seeds.iter().collect();
     let mut search = Search {
         gate,
         clock: &clock,
@@ -54,7 +53,6 @@ pub(super) fn run(
         progress,
         evidence,
         tally,
-        order,
         begun: 0,
         examined: 0,
         suspects: Suspects::default(),
@@ -141,10 +139,10 @@ struct Search<'a, 'f, 'p> {
     progress: &'p mut dyn FnMut(GateProgress<'_>, Duration),
     evidence: Evidence,
     tally: Tally,
-    /// The seeds, and how many of them have begun, and have been passed to `suspects`.
-    order: Vec<u64>,
-    begun: usize,
-    examined: usize,
+    /// The number of seeds that have begun.
+    begun: u64,
+    /// The number of seeds that have been passed to `suspects`.
+    examined: u64,
     suspects: Suspects,
     /// The side whose cases are tried now.
     accused: Side,
@@ -204,7 +202,7 @@ impl Search<'_, '_, '_> {
 
     fn next_pair(&mut self) -> Option<Job> {
         while self.clock.may_begin_pair() {
-            let seed = *self.order.get(self.begun)?;
+            let seed = self.gate.sweep.seeds.get(self.begun)?;
             self.begun += 1;
             if !self.evidence.pairs.contains_key(&seed) {
                 return Some(Job::Pair(seed));
@@ -240,7 +238,7 @@ impl Search<'_, '_, '_> {
     /// Passes the finished pairs to the suspects in the order of the sweep, and ends a search that is decided.
     fn examine(&mut self) {
         while let Some((seed, pair)) =
-            self.order.get(self.examined).and_then(|it| self.evidence.pairs.get_key_value(it))
+            self.gate.sweep.seeds.get(self.examined).and_then(|it| self.evidence.pairs.get_key_value(&it))
         {
             self.suspects.add(*seed, pair);
             self.examined += 1;
@@ -251,8 +249,8 @@ impl Search<'_, '_, '_> {
     }
 
     fn is_hopeless(&self) -> bool {
-        let has_failed = |seed: &u64| self.evidence.pairs.get(seed).is_some_and(|pair| !pair.is_compared());
-        self.order.iter().take(HOPELESS_PAIRS).all(has_failed)
+        let has_failed = |seed: u64| self.evidence.pairs.get(&seed).is_some_and(|pair| !pair.is_compared());
+        self.gate.sweep.seeds.iter().take(HOPELESS_PAIRS).all(has_failed)
     }
 
     fn store_evidence(&mut self) {
@@ -279,7 +277,7 @@ impl Search<'_, '_, '_> {
         let mut swept = Swept { tally, stop, fresh: self.fresh, wall };
         let has_open_cases = !self.evidence.open(&self.suspects.cases, Side::Patched).is_empty();
         // Pairs after a missing one are not examined, and a pair that was aborted may have been a hang.
-        let has_gap = self.examined < self.begun.max(self.evidence.pairs.len());
+        let has_gap = self.examined < self.begun.max(self.evidence.pairs.len() as u64);
         self.evidence.is_settled = stop != SweepStop::Interrupted && !has_open_cases && !has_gap;
         let conclusion = Conclusion::of(&self.evidence, &swept);
         let first_error = conclusion.errors.iter().min_by_key(|(_, (runs, _))| runs.first_seed);

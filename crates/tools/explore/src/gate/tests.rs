@@ -91,6 +91,14 @@ fn run(seeds: u64, shows: &Shows) -> (Conclusion, u64) {
     (gated.conclusion, runs)
 }
 
+#[test]
+fn a_gate_with_any_number_of_seeds_ends_with_its_budget() {
+    let control = Control { budget: Some(std::time::Duration::ZERO), ..ONE_JOB };
+    let gate = gate_of(&definition(u64::MAX));
+    let (gated, runs) = try_run(&gate, &control, None, &|_, _, _| Shown::default()).expect("it runs");
+    assert_eq!((gated.swept.stop, runs), (SweepStop::Budget, 0));
+}
+
 /// The verdict and the changes.
 fn told(conclusion: &Conclusion) -> String {
     let changes =
