@@ -227,9 +227,9 @@ impl Session<'_> {
             Some(path) => format!("to continue, repeat the command with --resume {}", path.display()),
             None => "with --out FOLDER, a search can be resumed".to_owned(),
         };
-        if interrupt::was_pressed() {
+        if exit == Exit::Interrupted {
             self.terminal.interrupted(&format!("the report covers the runs that had finished; {next}"));
-            return Exit::Interrupted;
+            return exit;
         }
         match end {
             End::Finished => {}

@@ -41,6 +41,45 @@ fn sigterm_and_sighup_give_the_partial_report() {
 }
 
 #[test]
+fn the_json_of_an_interrupted_run_has_its_exit_code() {
+    for format in ["json", "ndjson"] {
+        let script = format!("exec rcsim run my.json --until 1000h --format {format}");
+        let child =
+            bash_command(&folder_with_scenario("interrupted-json"), &script).spawn().expect("it starts");
+        wait_until_simulating(child.id());
+        let ended = interrupt(child, Signal::INT);
+        assert!(ended.last_line().contains(r#""exit":130,"#), "{}", ended.last_line());
+    }
+}
+
+#[test]
+#[cfg(any(target_arch = "x86_64", target_arch = "aarch64"))]
+#[ignore = "slow"]
+fn the_json_of_an_interrupted_search_has_its_exit_code() {
+    use crate::binary::object;
+    use crate::testing::{SHOP, workplace};
+
+    let folder = workplace("interrupted-search");
+    let script = format!("exec rcsim test --format json --jobs 1 --budget 1h --out found -- {SHOP} counts");
+    let child = bash_command(&folder, &script).spawn().expect("it starts");
+    // The folder is made after the run without faults.
+    wait_for(&|| rcsim_explore::injections::SearchFolder::file_in(&folder.join("found")).exists());
+    assert_eq!(object(&interrupt(child, Signal::INT))["exit"], 130);
+}
+
+#[test]
+fn any_number_of_seeds_runs_until_it_is_stopped() {
+    for command in ["explore my.json", "compare my.json --vary hz=5,10", "ablate --mutations --format table"]
+    {
+        // With the limit, a list of the seeds fails at once, and does not take the machine's memory.
+        let script = format!("ulimit -v 4000000; exec rcsim {command} --jobs 1 --seeds {}", u64::MAX);
+        let child = bash_command(&folder_with_scenario("endless-seeds"), &script).spawn().expect("it starts");
+        wait_until_simulating(child.id());
+        interrupt(child, Signal::INT);
+    }
+}
+
+#[test]
 fn under_nohup_sighup_stays_ignored() {
     let script = "exec nohup rcsim run my.json --until 1000h";
     let child = bash_command(&folder_with_scenario("nohup"), script).spawn().expect("it starts");

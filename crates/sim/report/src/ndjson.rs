@@ -41,10 +41,19 @@ pub fn write_ndjson(
     binaries: &BinaryReport,
     wall_ms: f64,
 ) -> io::Result<()> {
+    write_events(sink, summary)?;
+    writeln!(sink, "{}", to_json(summary, binaries, wall_ms))
+}
+
+/// Like [`write_ndjson`], without the summary in the last line.
+///
+/// # Errors
+/// The sink cannot be written.
+pub fn write_events(sink: &mut dyn Write, summary: &Summary) -> io::Result<()> {
     for record in summary.event_records() {
         writeln!(sink, "{}", record_to_json(record, summary))?;
     }
-    writeln!(sink, "{}", to_json(summary, binaries, wall_ms))
+    Ok(())
 }
 
 #[cfg(test)]

@@ -4,12 +4,13 @@ use rcsim_logs::comparison;
 use rcsim_observe::{Summary, Verdict};
 use rcsim_report::escape::in_line;
 use rcsim_report::failed_application::is_only_failure;
+use rcsim_report::ndjson::write_events;
 use rcsim_report::requests::RunRequests;
 use rcsim_report::verdict::UNJUDGED_REASONS_IN_LINE;
-use rcsim_report::{Interest, RunInfo, UnjudgedGroup, human, human_within, to_json, write_ndjson};
+use rcsim_report::{Interest, RunInfo, UnjudgedGroup, human, human_within, to_json};
 
 use super::{RunResult, RunSetup};
-use crate::exit::CommandError;
+use crate::exit::{CommandError, Exit};
 use crate::input::arguments::RunFormat;
 use crate::output::short_report::FinishedRun;
 use crate::output::terminal::Ansi;
@@ -23,9 +24,10 @@ pub(super) fn print(
 ) -> Result<(), CommandError> {
     match setup.arguments.format {
         RunFormat::Human => print_text(setup, result, go_on)?,
-        RunFormat::Json => print_json(setup, &result)?,
+        RunFormat::Json => print_json(setup, &result, go_on)?,
         RunFormat::Ndjson => setup.terminal.trace(&setup.scenario, &|sink| {
-            write_ndjson(sink, &result.summary, &result.binaries, result.wall_ms)
+            write_events(sink, &result.summary)?;
+            writeln!(sink, "{}", summary_object(&result, go_on))
         })?,
         RunFormat::Junit | RunFormat::Github => print_checks(setup, result)?,
     }
@@ -60,9 +62,13 @@ fn print_text(setup: &RunSetup<'_>, result: RunResult, go_on: &dyn Fn() -> bool)
     terminal.result(&report)
 }
 
-fn print_json(setup: &RunSetup<'_>, result: &RunResult) -> Result<(), CommandError> {
+fn print_json(
+    setup: &RunSetup<'_>,
+    result: &RunResult,
+    go_on: &dyn Fn() -> bool,
+) -> Result<(), CommandError> {
     let summary = &result.summary;
-    let mut object = to_json(summary, &result.binaries, result.wall_ms);
+    let mut object = summary_object(result, go_on);
     let compared = comparison::compare(&setup.scenario.log, summary);
     if !compared.is_empty() {
         object["log"] = comparison::to_json(&compared);
@@ -71,6 +77,15 @@ fn print_json(setup: &RunSetup<'_>, result: &RunResult) -> Result<(), CommandErr
         object["requests"] = RunRequests::of(summary).all().into_iter().map(|it| it.to_json()).collect();
     }
     setup.terminal.exact(&format!("{object}\n"))
+}
+
+/// The run as JSON, with the exit code of this command, which after Ctrl-C is not that of the verdict.
+fn summary_object(result: &RunResult, go_on: &dyn Fn() -> bool) -> serde_json::Value {
+    let mut object = to_json(&result.summary, &result.binaries, result.wall_ms);
+    if !go_on() {
+        object["exit"] = Exit::Interrupted.code().into();
+    }
+    object
 }
 
 /// Prints the run as a JUnit file or as GitHub annotations.

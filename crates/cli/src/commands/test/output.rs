@@ -154,13 +154,26 @@ impl Output {
         let title = format!("rcsim test {}", shell::command(&program));
         match self.format {
             ExploreFormat::Human => terminal.result(&report.text(terminal.level, &Ansi)),
-            ExploreFormat::Json => terminal.exact(&format!("{}\n", report.to_json())),
+            // It has the exit code, which is known only after the files have been written.
+            ExploreFormat::Json => Ok(()),
             format => {
                 terminal.exact(&checks::written(format == ExploreFormat::Junit, &title, &report.checks()))
             }
         }?;
-        self.to_accept.map(|file| file.write(&report, limit)).transpose()?;
-        self.page.map(|file| Page { file, title: &title, rerun }.write(&report, terminal)).transpose()?;
-        written.map(|()| Exit::Judged(report.verdict().0))
+        let written = self
+            .to_accept
+            .map_or(Ok(()), |file| file.write(&report, limit))
+            .and_then(|()| {
+                self.page.map_or(Ok(()), |file| Page { file, title: &title, rerun }.write(&report, terminal))
+            })
+            .and(written);
+        let exit =
+            if interrupt::was_pressed() { Exit::Interrupted } else { Exit::Judged(report.verdict().0) };
+        if self.format == ExploreFormat::Json {
+            let mut object = report.to_json();
+            object["exit"] = if written.is_ok() { exit } else { Exit::Usage }.code().into();
+            terminal.exact(&format!("{object}\n"))?;
+        }
+        written.map(|()| exit)
     }
 }
