@@ -11,7 +11,7 @@ use rcsim_scenario::{Diagnostic, Diagnostics, Severity};
 use serde_json::{Value, json};
 
 use crate::exit::{CommandError, Exit};
-use crate::input::arguments::{CheckArguments, CheckFormat};
+use crate::input::arguments::{CheckArguments, CheckFormat, ComposeFileArguments};
 use crate::input::{compose, source};
 use crate::output::checks;
 use crate::output::terminal::Terminal;
@@ -68,7 +68,16 @@ impl CheckedFile {
     /// Reads the file, and prints its diagnostics.
     fn of(path: &Path, terminal: &Terminal) -> Result<CheckedFile, CommandError> {
         let name = path.display().to_string();
-        let text = match source::readable(found(path)?, &Default::default(), terminal) {
+        let found = found(path)?;
+        let for_programs = ComposeFileArguments { needs_standalone_servers: true, ..Default::default() };
+        let mut options = ComposeFileArguments::default();
+        if is_project_without_cluster(&found, &for_programs) {
+            terminal.note(&format!(
+                "{name} has no cluster, so it is checked as `rcsim test` reads it; `rcsim run` needs a program with it"
+            ));
+            options = for_programs;
+        }
+        let text = match source::readable(found, &options, terminal) {
             Err(CommandError::AlreadyPrinted) => return Ok(CheckedFile { name, diagnostics: None }),
             text => text?,
         };
@@ -124,6 +133,15 @@ const fn severity_word(severity: Severity) -> &'static str {
         Severity::Error => ERROR,
         Severity::Warning => "warning",
     }
+}
+
+/// Whether the source is a Compose project whose servers are all standalone. Nothing is printed.
+fn is_project_without_cluster(found: &source::ScenarioSource, options: &ComposeFileArguments) -> bool {
+    if !source::has_services(&found.text) && !Path::new(&found.name).is_dir() {
+        return false;
+    }
+    let (imported, _) = compose::import(&found.name, &found.text, options);
+    imported.is_some_and(|it| it.scenario.cluster.is_absent())
 }
 
 /// What `rcsim run` would run. A path that is not text can only be a file.

@@ -112,6 +112,16 @@ fn a_client_of_the_wrong_kind_is_told_its_options() {
 }
 
 #[test]
+fn check_accepts_a_compose_file_with_only_a_standalone_server() {
+    let folder = workplace_with("standalone-checked", &["cache: { image: 'redis:7', ports: ['6379:6379'] }"]);
+    for name in ["compose.yml", "."] {
+        assert_says(&bash(&folder, &format!("rm -f lost.json; rcsim check {name}"), 0), &["has no cluster"]);
+    }
+    let misspelt = "cache: { image: 'redis:7', command: 'redis-server --appendonli yes' }";
+    bash(&workplace_with("standalone-misspelt", &[misspelt]), "rcsim check compose.yml", 2);
+}
+
+#[test]
 fn a_scenario_cannot_ask_of_a_standalone_server_what_needs_a_cluster() {
     let folder = workplace_with("standalone-refusals", &[]);
     let alone = r#""cluster": { "masters": 1, "replicas": 0, "formed": false, "settings": { "cluster-enabled": "no" } }"#;
