@@ -4,6 +4,7 @@
 //! |---|---|
 //! | [`arguments`], [`unused_options`] | the command line and its help; warnings about options that have no effect |
 //! | [`source`], [`compose`] | finds scenarios and Compose projects |
+//! | [`stored_command`] | checks that the command of a stored sweep still reads the same scenario |
 //! | [`servers`] | opens the server binaries of `--server` |
 //! | [`programs`], [`program_inputs`], [`build_tools`] | `-- PROGRAM` and `--allow-exec`; its files and secrets; compilers |
 //! | [`input_line`] | lines of standard input |
@@ -16,4 +17,5 @@ pub(crate) mod program_inputs;
 pub(crate) mod programs;
 pub(crate) mod servers;
 pub(crate) mod source;
+pub(crate) mod stored_command;
 pub(crate) mod unused_options;

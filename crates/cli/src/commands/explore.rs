@@ -22,7 +22,7 @@ use crate::input::arguments::{
     BuildArguments, ExploreArguments, ExploreFormat, MergeArguments, ServerArguments,
 };
 use crate::input::servers::OpenBuilds;
-use crate::input::{program_inputs, programs};
+use crate::input::{program_inputs, programs, stored_command};
 use crate::interrupt;
 use crate::output::progress::ProgressDisplay;
 use crate::output::sweep_page::SweepPage;
@@ -128,8 +128,9 @@ pub(crate) fn merge(arguments: &MergeArguments, terminal: &Terminal) -> Result<E
             accept_program(&Folder::open_to_read(path).map_err(because)?.0, &first, terminal)?;
         }
     }
-    let (mut folder, description, mut swept) =
+    let (mut folder, mut description, mut swept) =
         rcsim_explore::merge(&arguments.parts, &arguments.out).map_err(because)?;
+    description.command = stored_command::that_repeats(&description, folder.path());
     patch::merge(&arguments.parts, &folder, &mut swept)?;
     let is_current = description.version == VERSION;
     if !is_current {
@@ -208,7 +209,9 @@ fn prepare(
             return Err(crate::input::source::exec_not_allowed(&format!("the sweep in {}", path.display())));
         }
         let builds = binaries.builds_for(&stored.scenario)?;
-        return reopen(path, builds, terminal);
+        let (folder, mut description) = reopen(path, terminal)?;
+        description.command = stored_command::that_repeats(&description, path);
+        return Ok((description, builds, Some(folder)));
     }
     let arguments = &mut arguments.clone();
     let source = programs::find_source_with_faults(arguments, terminal)?;
@@ -251,20 +254,19 @@ fn prepare(
             } else {
                 description.method
             };
-            check_same_sweep(&path, &stored, &SweepDefinition { method, ..description })?;
+            let given = SweepDefinition { method, ..description };
+            check_same_sweep(&path, &stored, &given)?;
             check_same_binaries(&path, &stored, &binaries)?;
-            reopen(&path, builds, terminal)
+            let (folder, stored) = reopen(&path, terminal)?;
+            // The stored command may name another file, which may have changed.
+            Ok((SweepDefinition { command: given.command, ..stored }, builds, Some(folder)))
         }
         folder => Ok((description, builds, folder.map_err(because)?)),
     }
 }
 
 /// Opens a sweep to resume it.
-fn reopen(
-    path: &Path,
-    builds: Builds,
-    terminal: &Terminal,
-) -> Result<(SweepDefinition, Builds, Option<Folder>), CommandError> {
+fn reopen(path: &Path, terminal: &Terminal) -> Result<(Folder, SweepDefinition), CommandError> {
     let (folder, description) = Folder::open(path).map_err(because)?;
     if let Some(EarlierResults { version, is_guided, path }) = folder.earlier() {
         let why = match is_guided {
@@ -273,7 +275,7 @@ fn reopen(
         };
         terminal.note(&format!("{why}; the old results are in {}", path.display()));
     }
-    Ok((description, builds, Some(folder)))
+    Ok((folder, description))
 }
 
 /// Refuses to resume a sweep that makes other runs than the command asks for.

@@ -273,12 +273,17 @@ pub(crate) fn with_programs(
     });
     show(&diagnostics, terminal);
     let mut scenario = scenario.ok_or(CommandError::AlreadyPrinted)?;
-    scenario.cluster.without = scenario.cluster.without.union(arguments.without.iter().copied().collect());
-    arguments.include_bug.iter().for_each(|name| scenario.include_bug(name));
+    apply_switches(&mut scenario, arguments);
     rcsim_runner::Steering::check(&scenario).map_err(CommandError::Message)?;
     crate::input::program_inputs::hide_secrets(&scenario, &[]);
     let seed = arguments.seed.or(scenario.seed).unwrap_or(DEFAULT_SEED);
     Ok((scenario, seed))
+}
+
+/// Applies `--without` and `--include-bug`.
+pub(crate) fn apply_switches(scenario: &mut Scenario, arguments: &ScenarioArguments) {
+    scenario.cluster.without = scenario.cluster.without.union(arguments.without.iter().copied().collect());
+    arguments.include_bug.iter().for_each(|name| scenario.include_bug(name));
 }
 
 /// Reads a scenario. If rcsim has drawn it, its odd settings and sizes are on purpose, and only what a user has changed

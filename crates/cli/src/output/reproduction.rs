@@ -4,10 +4,10 @@ use std::path::Path;
 
 use rcsim_explore::compare::{Comparison, Variant};
 use rcsim_explore::gate::Side;
-use rcsim_explore::{Method, SweepDefinition};
+use rcsim_explore::{Folder, Method, SweepDefinition, VERSION};
 use rcsim_report::shell;
 use rcsim_runner::{KnownWeaknesses, Servers};
-use rcsim_scenario::Scenario;
+use rcsim_scenario::{Scenario, Span};
 
 use crate::input::arguments::{
     BuildArguments, CompareArguments, ExploreArguments, KnownWeaknessMode, ProgramArguments, RunArguments,
@@ -157,25 +157,28 @@ pub(crate) fn of_one_seed(arguments: &ExploreArguments) -> Vec<String> {
     words
 }
 
-/// The command that repeats a seed of a sweep. The runs of a guided search are only available in the folder.
+/// Like [`of_one_seed`], but the command reads the scenario that the folder has stored.
+pub(crate) fn of_stored_scenario(description: &SweepDefinition, folder: &Path) -> Vec<String> {
+    let mut words = of_stored_file(description, &Folder::common_scenario_path(folder));
+    words.extend((description.method == Method::Swarm).then(|| "--swarm".to_owned()));
+    words
+}
+
+/// The command that repeats a seed of a sweep. The plans of a guided search are only available in the folder, and
+/// another version of rcsim may have drawn other plans than this one would.
 pub(crate) fn of_seed(
     description: &SweepDefinition,
     servers: &ServerArguments,
     folder: Option<&Path>,
     seed: u64,
 ) -> String {
-    match (description.method, folder) {
-        (Method::Guided, Some(folder)) => {
-            let kept = folder.join(format!("failures/seed-{seed}.json"));
-            if !kept.is_file() {
-                return format!("# run {seed} cannot be repeated: the guided search has not stored its plan");
-            }
-            let mut words = vec!["rcsim".to_owned(), "run".to_owned(), kept.display().to_string()];
-            words.extend(servers.words());
-            if description.known_weaknesses == KnownWeaknesses::Fail {
-                words.extend(known_weaknesses(KnownWeaknessMode::Fail));
-            }
-            shell::command(&words)
+    let is_guided = description.method == Method::Guided;
+    match folder.map(|folder| folder.join(format!("failures/seed-{seed}.json"))) {
+        Some(kept) if (is_guided || description.version != VERSION) && kept.is_file() => {
+            shell::command(&[of_stored_file(description, &kept), servers.words()].concat())
+        }
+        Some(_) if is_guided => {
+            format!("# run {seed} cannot be repeated: the guided search has not stored its plan")
         }
         _ => with_seed(&with_options(&description.command, &servers.words()), seed),
     }
@@ -251,6 +254,21 @@ pub(crate) fn of_sweep(description: &SweepDefinition, binaries: &[String]) -> St
 pub(crate) fn of_resuming(description: &SweepDefinition, folder: &Path, binaries: &[String]) -> String {
     let words = ["rcsim", "explore", "--resume", &folder.display().to_string()].map(str::to_owned);
     shell::command(&[words.as_slice(), binaries, &permission(&description.scenario)].concat())
+}
+
+/// The words that run a file in the folder of a sweep, with the options that a scenario cannot contain.
+fn of_stored_file(description: &SweepDefinition, file: &Path) -> Vec<String> {
+    let mut words = vec!["rcsim".to_owned(), "run".to_owned()];
+    words.extend(scenario(Some(&file.display().to_string())));
+    if let Some(until_ns) = description.until_ns {
+        words.extend(["--until".to_owned(), Span::from_nanos(until_ns).to_string()]);
+    }
+    if description.known_weaknesses == KnownWeaknesses::Fail {
+        words.extend(known_weaknesses(KnownWeaknessMode::Fail));
+    }
+    words.extend(description.requires_judged.then(|| "--require-judged".to_owned()));
+    words.extend(permission(&description.scenario));
+    words
 }
 
 /// The command that prints the plan of one seed of a gate.

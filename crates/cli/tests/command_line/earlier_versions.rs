@@ -47,11 +47,14 @@ fn a_merged_sweep_keeps_the_failing_scenarios_that_its_version_drew() {
     fs::write(folder.join("sweep.json"), plain).expect("a scratch file");
     let plan = read(&stored("guided-sweep/failures/seed-65.json"));
     fs::create_dir(folder.join("failures")).expect("a scratch folder");
-    fs::write(folder.join("failures/seed-65.json"), &plan).expect("a scratch file");
+    for name in ["failures/seed-31.json", "failures/seed-65.json"] {
+        fs::copy(stored("guided-sweep").join(name), folder.join(name)).expect("a copy");
+    }
 
     let ended = rcsim(&["merge", path(&folder), "--out", path(&folder.join("merged"))]);
     assert_eq!(ended.code, 1, "{}", ended.stderr);
     assert_eq!(read(&folder.join("merged/failures/seed-65.json")), plan);
+    assert!(ended.last_line().ends_with("merged/failures/seed-31.json"), "{}", ended.stdout);
 }
 
 #[test]

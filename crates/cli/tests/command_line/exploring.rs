@@ -33,6 +33,14 @@ fn explore_text(scenario: &str, arguments: &[&str]) -> CommandOutput {
     rcsim_reading(scenario, &arguments)
 }
 
+/// Explores [`SOMETIMES`] as a file with this name. Unlike standard input, a file is still there for a resumed or merged
+/// sweep, so that prints the same commands.
+fn explore_file(name: &str, arguments: &[&str]) -> CommandOutput {
+    let file = scratch(name);
+    fs::write(&file, SOMETIMES).expect("a scratch file");
+    rcsim(&[&["explore", path(&file)], arguments].concat())
+}
+
 /// Every file in a folder with its contents.
 fn contents(folder: &Path) -> Vec<(String, String)> {
     let mut files = Vec::new();
@@ -120,7 +128,7 @@ fn a_sweep_that_was_killed_goes_on_and_ends_with_the_same_bytes() {
     let whole = free_path("whole");
     let torn = free_path("torn");
     for out in [&whole, &torn] {
-        explore_text(SOMETIMES, &["--seeds", "20", "--out", path(out)]);
+        explore_file("torn.json", &["--seeds", "20", "--out", path(out)]);
     }
     let results = torn.join("results.jsonl");
     let text = fs::read_to_string(&results).expect("results");
@@ -239,13 +247,13 @@ fn an_unfinished_guided_sweep_without_failures_is_moved_aside_and_starts_again_w
 #[ignore = "slow"]
 fn shards_are_joined_to_the_same_bytes_as_a_sweep_of_one_piece() {
     let whole = free_path("one-piece");
-    let told = explore_text(SOMETIMES, &["--seeds", "25", "--seed", "3", "--out", path(&whole)]);
+    let told = explore_file("pieces.json", &["--seeds", "25", "--seed", "3", "--out", path(&whole)]);
     let parts: Vec<PathBuf> = (1..=3).map(|number| free_path(&format!("part-{number}"))).collect();
     for (index, part) in parts.iter().enumerate() {
         let shard = format!("{}/3", index + 1);
         let arguments =
             ["--seeds", "25", "--seed", "3", "--shard", &shard, "--jobs", "1", "--out", path(part)];
-        let ended = explore_text(SOMETIMES, &arguments);
+        let ended = explore_file("pieces.json", &arguments);
         assert!(ended.stdout.contains(&format!("(shard {shard}), all ")), "{}", ended.stdout);
     }
     let joined = free_path("joined");
@@ -266,7 +274,7 @@ fn a_sweep_has_the_same_page_when_it_is_made_resumed_or_merged() {
         text.replace(path(&merged), path(&folder))
     };
     let made =
-        read(explore_text(SOMETIMES, &[&["--seeds", "3", "--out", path(&folder)], &html[..]].concat()));
+        read(explore_file("paged.json", &[&["--seeds", "3", "--out", path(&folder)], &html[..]].concat()));
     assert!(made.contains("in 3 of 3 runs") && made.contains("was down until n4 took over"), "{made}");
     assert_eq!(read(rcsim(&[&["explore", "--resume", path(&folder)], &html[..]].concat())), made);
     assert_eq!(read(rcsim(&[&["merge", path(&folder), "--out", path(&merged)], &html[..]].concat())), made);
@@ -278,8 +286,8 @@ fn parts_that_are_missing_are_told_and_can_be_made_later() {
     let whole = free_path("of-two");
     let part = free_path("one-of-two");
     let joined = free_path("joined-of-two");
-    explore_text(SOMETIMES, &["--seeds", "8", "--out", path(&whole)]);
-    explore_text(SOMETIMES, &["--seeds", "8", "--shard", "2/2", "--out", path(&part)]);
+    explore_file("of-two.json", &["--seeds", "8", "--out", path(&whole)]);
+    explore_file("of-two.json", &["--seeds", "8", "--shard", "2/2", "--out", path(&part)]);
     let ended = rcsim(&["merge", path(&part), "--out", path(&joined)]);
     assert!(ended.stdout.contains("4 of 8 done, the other parts are missing"), "{}", ended.stdout);
     let ended = rcsim(&["explore", "--resume", path(&joined)]);

@@ -8,6 +8,7 @@
 //! | `answers` | the last lines of a report, checked against the history of the clients |
 //! | `widths` | many commands at a narrow terminal |
 //! | `exploring` | `rcsim explore`: threads, budgets, Ctrl-C, what is kept |
+//! | `stored_commands` | the commands that `--resume` and `merge` print after a scenario has changed |
 //! | `worst` | `rcsim explain` without options |
 //! | `asking` | `rcsim explain` and `rcsim diff` |
 //! | `learning`, `learning_at_terminal` | `rcsim learn` |
@@ -109,6 +110,8 @@ mod signals;
 #[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
 mod standalone_servers;
 mod starting;
+#[cfg(unix)]
+mod stored_commands;
 mod subcommands;
 #[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
 mod testing;

@@ -401,6 +401,11 @@ impl Folder {
         remove_outdated(&folder, &kinds.map(ChangeKind::word), &current)
     }
 
+    /// The file with the scenario of all seeds, in the folder at `path`.
+    pub fn common_scenario_path(path: &Path) -> PathBuf {
+        path.join(SCENARIO)
+    }
+
     /// The file with the scenario of a change, in the folder at `path`.
     pub fn change_path(path: &Path, change: &Change) -> PathBuf {
         path.join(CHANGES).join(change.file_name())

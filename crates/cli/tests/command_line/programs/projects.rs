@@ -31,7 +31,8 @@ fn the_nodes_stay_on_localhost_in_printed_commands_and_saved_files() {
     let swept = bash(&folder, &format!("rcsim explore my.json --seeds 2 --out sweep --port 7000 {APP}"), 1);
     let again = swept.stdout.lines().find_map(|line| Some(&line[line.find("rcsim run my.json")?..])).unwrap();
     assert_says(&bash(&folder, again, 1), &moved);
-    assert_says(&bash(&folder, "rcsim explore --resume sweep --allow-exec", 1), &[again]);
+    let resumed = bash(&folder, "rcsim explore --resume sweep --allow-exec", 1);
+    assert_says(&bash(&folder, resumed.last_line(), 1), &moved);
     let shrunk = bash(&folder, &again.replace("rcsim run", "rcsim shrink -o small.json"), 0);
     assert_says(&bash(&folder, shrunk.last_line(), 1), &moved);
     assert_says(&bash(&folder, &format!("rcsim run --port 55531 {APP}"), 2), &["at most 55530"]);
