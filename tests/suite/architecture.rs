@@ -118,7 +118,7 @@ const HOUSE: &[Arrows] = &[
     arrows(
         "logs",
         &["protocol", "observe", "formats", "scenario", "report"],
-        &["anstream", "litemap", "memchr", "serde_json", "thiserror"],
+        &["anstream", "jiff", "litemap", "memchr", "serde_json", "thiserror"],
     ),
     arrows(
         "gateway",

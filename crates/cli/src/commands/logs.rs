@@ -24,8 +24,7 @@ pub(crate) fn import(arguments: &LogsArguments, terminal: &Terminal) -> Result<E
             false => used_files::protect(file, "a log")?,
         }
     }
-    let window =
-        Window { from_ms: arguments.from.unwrap_or(i64::MIN), to_ms: arguments.to.unwrap_or(i64::MAX) };
+    let window = Window { from: arguments.from, to: arguments.to };
     let mut logs: Vec<Log> = Vec::new();
     for file in &arguments.files {
         let name = file.display().to_string();

@@ -29,7 +29,7 @@ pub fn to_json(incident: &LoggedIncident, explanation: &IncidentExplanation) -> 
     })
 }
 
-/// The role of a node is the one that it had at `first_ms`, when the logs begin.
+/// The role of a node is the one that it had at `first_ms`, when the logs begin, or when it was set up after that.
 fn node(incident: &LoggedIncident, index: usize, first_ms: i64) -> Value {
     let member = &incident.members[index];
     json!({
@@ -38,7 +38,7 @@ fn node(incident: &LoggedIncident, index: usize, first_ms: i64) -> Value {
         "id_is_guessed": member.ids.is_guessed,
         "log": member.log.as_ref().map(|log| &log.name),
         "clock_ahead_ms": member.clock.ahead_ms,
-        "role": incident.is_master(index, first_ms).map(|is_master| if is_master { "master" } else { "replica" }),
+        "role": incident.is_master(index, member.once_set_up(first_ms)).map(|is_master| if is_master { "master" } else { "replica" }),
         "role_is_guessed": incident.is_role_guessed(index),
     })
 }

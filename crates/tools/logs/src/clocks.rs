@@ -1,6 +1,9 @@
 //! How far the clocks of the logs are apart: several nodes write of the same vote, the same FAIL and the same synchronisation at
 //! nearly the same time.
 
+pub(crate) mod conflicts;
+mod exchanges;
+
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,6 +21,9 @@ const CLOSE_MS: i64 = 300;
 const COMPARED: usize = 40;
 /// Two nodes may log the same event this far apart, for example the end of a FAIL flag.
 const LATE_MS: i64 = 3_000;
+
+/// Syslog has whole seconds, so one message shows no smaller difference between two clocks.
+const COARSE_MS: i64 = 1_000;
 
 /// The offset of a clock from the common one.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -56,6 +62,9 @@ impl SharedEvent {
 
 type SharedMoments = BTreeMap<SharedEvent, Vec<i64>>;
 
+/// For two logs, the lead of the second clock over the first, as single messages between them show it.
+type MessageLeads = BTreeMap<(usize, usize), Vec<i64>>;
+
 /// An event is used to compare other logs with at most this many of the logs that have it.
 const MOST_REFERENCES: usize = 32;
 
@@ -77,7 +86,7 @@ pub(crate) fn align(logs: &mut [(OwnIds, Log)]) -> Vec<LogClock> {
         });
     }
     let spans: Vec<(i64, i64)> = logs.iter().map(|(_, log)| (log.first_ms(), log.last_ms())).collect();
-    let (mut clocks, groups) = link(&shared, &spans);
+    let (mut clocks, groups) = link(&shared, &spans, &message_leads(logs));
     join_groups(&mut clocks, &groups, &shared, &spans);
     follow_majority(&mut clocks);
     for ((_, log), clock) in logs.iter_mut().zip(&clocks) {
@@ -86,9 +95,49 @@ pub(crate) fn align(logs: &mut [(OwnIds, Log)]) -> Vec<LogClock> {
     clocks
 }
 
+/// The leads that single messages show. A sync request follows a reply of the master at once, so it is not delayed. But a
+/// master that was frozen votes late, so only a vote before its request shows anything.
+fn message_leads(logs: &[(OwnIds, Log)]) -> MessageLeads {
+    let logs: Vec<(&OwnIds, &Log)> = logs.iter().map(|(ids, log)| (ids, log)).collect();
+    let mut leads = MessageLeads::new();
+    let mut add = |sender: usize, receiver: usize, lead_ms: i64| {
+        leads.entry((sender, receiver)).or_default().push(lead_ms);
+        leads.entry((receiver, sender)).or_default().push(-lead_ms);
+    };
+    for request in exchanges::sync_requests(&logs) {
+        if let Some(received_ms) = request.received_ms {
+            add(request.sent.log, request.master, received_ms - request.sent.at_ms);
+        }
+    }
+    for vote in exchanges::votes(&logs) {
+        let lead_ms = vote.granted.at_ms - vote.requested.at_ms;
+        if lead_ms < -COARSE_MS {
+            add(vote.requested.log, vote.granted.log, lead_ms);
+        }
+    }
+    leads
+}
+
+/// The clock that follows from the messages between two logs, if they agree.
+fn by_messages(leads_ms: &[i64]) -> Option<LogClock> {
+    let first_ms = *leads_ms.first()?;
+    if leads_ms.iter().any(|lead_ms| (lead_ms - first_ms).abs() > COARSE_MS) {
+        return None;
+    }
+    let clock = LogClock { ahead_ms: first_ms, shared: 1, is_guessed: false };
+    match first_ms.abs() {
+        ..=CLOSE_MS => Some(LogClock { ahead_ms: 0, ..clock }),
+        apart_ms => (apart_ms > COARSE_MS).then_some(clock),
+    }
+}
+
 /// Links the logs by their shared events. Returns each log's clock relative to the first log of its group, and the groups.
 /// The next log is always the one that shares most events with a log whose clock is known.
-fn link(shared: &[SharedMoments], spans: &[(i64, i64)]) -> (Vec<LogClock>, Vec<Vec<usize>>) {
+fn link(
+    shared: &[SharedMoments],
+    spans: &[(i64, i64)],
+    messages: &MessageLeads,
+) -> (Vec<LogClock>, Vec<Vec<usize>>) {
     // For each event, the logs that have it, and the number of those whose clock is known.
     let mut witnesses: BTreeMap<SharedEvent, (Vec<usize>, usize)> = BTreeMap::new();
     for (index, moments) in shared.iter().enumerate() {
@@ -115,11 +164,15 @@ fn link(shared: &[SharedMoments], spans: &[(i64, i64)]) -> (Vec<LogClock>, Vec<V
                 related.extend(logs.iter().copied().filter(|index| clocks[*index].is_none()));
             }
         }
+        let partners = messages.range((known, 0)..(known + 1, 0)).map(|((_, partner), _)| *partner);
+        related.extend(partners.filter(|index| clocks[*index].is_none()));
         for index in related {
             let zone = || {
                 are_apart(spans[known], spans[index]).then(|| zone_between(&shared[known], &shared[index]))?
             };
-            let Some(found) = difference(&shared[known], &shared[index]).or_else(zone) else { continue };
+            let single = || by_messages(messages.get(&(known, index))?);
+            let found = difference(&shared[known], &shared[index]).or_else(zone).or_else(single);
+            let Some(found) = found else { continue };
             if best[index]
                 .is_none_or(|(other, old)| (found.shared, Reverse(known)) > (old.shared, Reverse(other)))
             {

@@ -16,6 +16,7 @@ use crate::reading::said::LogStatement;
 use crate::reading::speaker::without_rotation;
 use crate::reading::time::{has_year, shift_into_year};
 use crate::reading::unique_names::UniqueNames;
+use crate::reading::zone;
 use crate::syncs;
 pub use member::IncidentMember;
 
@@ -57,6 +58,7 @@ pub struct LoggedIncident {
 impl LoggedIncident {
     /// Puts the logs together.
     pub fn of(mut logs: Vec<Log>) -> LoggedIncident {
+        zone::convert_to_common(&mut logs);
         let written = logs.iter().filter(|log| log.lines > 0);
         if let Some(dated_ms) = written.map(Log::first_ms).find(|at_ms| has_year(*at_ms)) {
             let undated = logs.iter_mut().filter(|log| !has_year(log.first_ms()));

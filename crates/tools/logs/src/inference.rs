@@ -2,6 +2,7 @@
 
 use rcsim_protocol::SharedSort;
 
+use crate::clocks::conflicts;
 use crate::fault::{Certainty, Fault, FaultKind};
 use crate::incident::LoggedIncident;
 use crate::isolation::{isolations, rejoin_delay_ms};
@@ -84,7 +85,7 @@ impl IncidentExplanation {
         let open_questions = doubts::open_questions(incident, &events, &faults, &loops);
         let is_timeout_known = inferred.is_some();
         let losses = losses::all(incident);
-        IncidentExplanation {
+        let mut explanation = IncidentExplanation {
             events,
             open_questions,
             faults,
@@ -92,13 +93,41 @@ impl IncidentExplanation {
             timeout_ms,
             is_timeout_known,
             is_timeout_given,
-        }
+        };
+        explanation.doubt_times(incident);
+        explanation
     }
 
     /// The time of the first fault, or of the first event that shows trouble.
     pub fn first_trouble_ms(&self) -> Option<i64> {
         let events = self.events.iter().filter(|event| event.is_trouble).map(|event| event.at_ms);
         events.chain(self.faults.iter().map(|fault| fault.at_ms)).min()
+    }
+
+    /// Marks as unsure whatever was inferred from times that may be wrong, and says why they may be.
+    fn doubt_times(&mut self, incident: &LoggedIncident) {
+        for conflict in conflicts::all(incident) {
+            // A change of the clocks in a quiet part of a long log is not worth a line.
+            let mut is_relevant =
+                self.events.iter().any(|event| conflict.affects(event.at_ms, event.last_ms));
+            for fault in &mut self.faults {
+                if conflict.affects(fault.at_ms, fault.until_ms.unwrap_or(fault.at_ms)) {
+                    is_relevant = true;
+                    if fault.certainty == Certainty::Likely {
+                        fault.doubt(conflict.reason.to_owned());
+                    }
+                }
+            }
+            for loss in &mut self.losses {
+                if loss.certainty == Certainty::Likely && conflict.affects(loss.at_ms, loss.at_ms) {
+                    loss.certainty = Certainty::Unsure;
+                    loss.because.push(conflict.reason.to_owned());
+                }
+            }
+            if is_relevant {
+                self.open_questions.push(conflict.question);
+            }
+        }
     }
 }
 

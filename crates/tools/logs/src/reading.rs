@@ -3,6 +3,7 @@
 //! | Module | Contents |
 //! |---|---|
 //! | `lines`, `wrapping`, [`mod@line`], [`time`], [`id`] | the lines of a file, and their heads |
+//! | [`zone`], [`steps`] | timestamps with an offset, and timestamps that go backwards |
 //! | [`said`], [`notice`] | the meaning of their messages |
 //! | [`reader`], [`speaker`], `segments`, `nodes` | which lines of a file are of which node |
 //! | [`log`] | the log of one server, reduced to what tells of faults |
@@ -17,6 +18,8 @@ pub mod reader;
 pub mod said;
 mod segments;
 pub mod speaker;
+pub mod steps;
 pub mod time;
 pub mod unique_names;
 mod wrapping;
+pub mod zone;

@@ -7,7 +7,7 @@ use crate::fault::{Certainty, Fault, FaultKind};
 use crate::incident::LoggedIncident;
 use crate::inference::IncidentExplanation;
 use crate::losses::LoggedLoss;
-use crate::reading::time::{clock, day, written};
+use crate::reading::time::{clock, day, written, zone_name};
 use crate::stated::StatedEvent;
 
 /// Clocks that differ by less are the same.
@@ -89,6 +89,7 @@ fn head(incident: &LoggedIncident, explanation: &IncidentExplanation) -> String 
 /// The row of a node, with its role at a time and at the end.
 fn node(incident: &LoggedIncident, index: usize, at_ms: i64) -> Vec<String> {
     let member = &incident.members[index];
+    let at_ms = member.once_set_up(at_ms);
     let first = incident.is_master(index, at_ms);
     let last = incident.is_master(index, i64::MAX);
     let is_guessed = incident.is_role_guessed(index);
@@ -114,7 +115,12 @@ fn node(incident: &LoggedIncident, index: usize, at_ms: i64) -> Vec<String> {
     let direction = if ahead_ms > 0 { "ahead" } else { "behind" };
     let ahead = ahead_ms.abs();
     let clock = match ahead {
-        ..=SAME_CLOCK_MS => String::new(),
+        ..=SAME_CLOCK_MS => match member.log.as_ref().and_then(|log| log.zone) {
+            Some(zone) if zone.is_converted => {
+                format!("its times are converted to {}", zone_name(zone.offset_ms))
+            }
+            _ => String::new(),
+        },
         _ => format!(
             "its clock seems {}.{:03}s {direction}; the times below are corrected",
             ahead / 1000,

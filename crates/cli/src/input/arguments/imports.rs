@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand, ValueEnum};
+use rcsim_logs::time::WrittenTime;
 use rcsim_scenario::Span;
 
 use super::ComposeArguments;
@@ -63,10 +64,10 @@ pub(crate) struct LogsArguments {
     pub(crate) node_timeout: Option<Span>,
     /// Ignore log lines before this time; write the time as the logs do
     #[arg(long, value_name = "TIME", value_parser = time)]
-    pub(crate) from: Option<i64>,
+    pub(crate) from: Option<WrittenTime>,
     /// Ignore log lines after this time
     #[arg(long, value_name = "TIME", value_parser = time)]
-    pub(crate) to: Option<i64>,
+    pub(crate) to: Option<WrittenTime>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
@@ -79,7 +80,7 @@ pub(crate) enum LogsFormat {
     Json,
 }
 
-fn time(text: &str) -> Result<i64, String> {
+fn time(text: &str) -> Result<WrittenTime, String> {
     rcsim_logs::time::moment(text).ok_or_else(|| {
         "write the time as the logs do: '22 Dec 2026 03:12:07', or 2026-12-22T03:12:07".to_owned()
     })

@@ -5,8 +5,12 @@ use std::collections::BTreeSet;
 use super::REACTION_MS;
 use crate::clocks::LogClock;
 use crate::identity::OwnIds;
+use crate::reading::line::LoggedRole;
 use crate::reading::log::{Log, TimedStatement};
 use crate::reading::said::{IdOrigin, LogStatement};
+
+/// A new node that is to be a replica gets its master within this time after it has joined the cluster.
+const SETUP_MS: i64 = 60_000;
 
 /// A node of the cluster.
 #[derive(Clone, Debug, Default)]
@@ -67,10 +71,31 @@ impl IncidentMember {
     pub(crate) fn is_new_at(&self, at_ms: i64) -> bool {
         let last = self.between(i64::MIN, at_ms).iter().rev().find_map(|moment| match moment.said {
             LogStatement::Identity(_, origin) => Some(origin != IdOrigin::Loaded),
-            LogStatement::StateOk => Some(false),
+            // Valkey may log that the cluster is down in the same ms in which it is first up.
+            LogStatement::StateOk if moment.at_ms < at_ms => Some(false),
             _ => None,
         });
         last == Some(true)
+    }
+
+    /// This time, or the later one at which the node was set up as a replica. Every new node is a master until then, which
+    /// says nothing about its place in the cluster.
+    pub(crate) fn once_set_up(&self, at_ms: i64) -> i64 {
+        let roles = self.log.as_ref().map(|log| log.roles.as_slice());
+        let Some(&[(_, LoggedRole::Master), (replica_ms, LoggedRole::Replica), ..]) = roles else {
+            return at_ms;
+        };
+        let before = self.between(i64::MIN, replica_ms);
+        let origin = before.iter().find_map(|moment| match moment.said {
+            LogStatement::Identity(_, origin) => Some(origin),
+            _ => None,
+        });
+        let was_real_master = before.iter().any(|moment| match moment.said {
+            LogStatement::StateOk => replica_ms - moment.at_ms > SETUP_MS,
+            LogStatement::Reconfigured(_) | LogStatement::VoteGranted(..) => true,
+            _ => false,
+        });
+        if origin == Some(IdOrigin::New) && !was_real_master { at_ms.max(replica_ms) } else { at_ms }
     }
 
     /// The address of the master that it last connected to, or is about to retry.

@@ -6,7 +6,7 @@ use std::borrow::Cow;
 
 use serde_json::Value;
 
-use super::time::{leading_time, syslog_time, wrapper_time};
+use super::time::{WrittenTime, leading_time, syslog_time, wrapper_time};
 
 /// What a process was when it wrote a line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -34,7 +34,9 @@ pub struct LogLine<'a> {
     pub pid: u32,
     /// Its role.
     pub role: LoggedRole,
-    /// When it was written, by the clock of its host: ms since 1970, as if that clock showed UTC.
+    /// Its timestamp.
+    pub time: WrittenTime,
+    /// When it was written, in ms since 1970: at first as its timestamp shows it, later on the clock of its whole file.
     pub at_ms: i64,
     /// Whether its level is warning.
     pub is_warning: bool,
@@ -66,10 +68,10 @@ impl<'a> LogLine<'a> {
         Some((line, rest))
     }
 
-    fn new(prefix: &'a str, pid: u32, role: LoggedRole, at_ms: i64, rest: &'a str) -> LogLine<'a> {
+    fn new(prefix: &'a str, pid: u32, role: LoggedRole, time: WrittenTime, rest: &'a str) -> LogLine<'a> {
         let rest = rest.trim();
         let text = rest.strip_prefix(['#', '-', '.']).unwrap_or(rest).trim_start_matches(['*', ' ']);
-        LogLine { prefix, pid, role, at_ms, is_warning: rest.starts_with('#'), text }
+        LogLine { prefix, pid, role, time, at_ms: time.local_ms, is_warning: rest.starts_with('#'), text }
     }
 }
 
@@ -138,15 +140,15 @@ fn plain_line(line: &str) -> Option<LogLine<'_>> {
             b"si" => (LoggedRole::SignalHandler, line[colon..].strip_prefix(":signal-handler (")?),
             _ => return None,
         };
-        let (at_ms, rest) = match role {
+        let (time, rest) = match role {
             LoggedRole::SignalHandler => {
                 let (seconds, rest) = rest.split_once(')')?;
-                (i64::from(seconds.parse::<u32>().ok()?) * 1000, rest)
+                (WrittenTime::utc(i64::from(seconds.parse::<u32>().ok()?) * 1000), rest)
             }
             _ => leading_time(rest)?,
         };
         let prefix = line[..colon].trim_end_matches(|letter: char| letter.is_ascii_digit());
-        Some(LogLine::new(prefix, line[prefix.len()..colon].parse().unwrap_or(0), role, at_ms, rest))
+        Some(LogLine::new(prefix, line[prefix.len()..colon].parse().unwrap_or(0), role, time, rest))
     })
 }
 
@@ -166,11 +168,19 @@ fn key_value_line(line: &str) -> Option<LogLine<'_>> {
         "sentinel" => LoggedRole::Sentinel,
         _ => LoggedRole::Child,
     };
-    let (at_ms, _) = leading_time(value("timestamp=")?)?;
+    let (time, _) = leading_time(value("timestamp=")?)?;
     let (_, text) = line.split_once("message=")?;
     let pid = value("pid=")?.parse().ok()?;
     let is_warning = value("level=") == Some("warning");
-    Some(LogLine { prefix, pid, role, at_ms, is_warning, text: text.trim().trim_matches('"') })
+    Some(LogLine {
+        prefix,
+        pid,
+        role,
+        time,
+        at_ms: time.local_ms,
+        is_warning,
+        text: text.trim().trim_matches('"'),
+    })
 }
 
 /// The offsets of the first words of a line: its head follows a prefix of a few words at most.
@@ -181,7 +191,7 @@ fn word_starts(line: &str) -> impl Iterator<Item = usize> {
 /// `[1234] 22 Dec 21:39:24.442 * text`, as old servers write it, or a line from which someone cut the head.
 fn without_role(line: &str) -> Option<LogLine<'_>> {
     word_starts(line).find_map(|start| {
-        let (at_ms, rest) = leading_time(&line[start..])?;
+        let (time, rest) = leading_time(&line[start..])?;
         if !["* ", "# ", "- "].iter().any(|level| rest.starts_with(level)) {
             return None;
         }
@@ -189,25 +199,25 @@ fn without_role(line: &str) -> Option<LogLine<'_>> {
         let bracketed = before.strip_suffix(']').and_then(|before| before.rsplit_once('['));
         let (prefix, pid) = bracketed.and_then(|(prefix, pid)| Some((prefix, pid.parse().ok()?))).unzip();
         let prefix = prefix.unwrap_or(before.trim_end_matches(['M', 'S', 'C']));
-        Some(LogLine::new(prefix, pid.unwrap_or(0), LoggedRole::Unknown, at_ms, rest))
+        Some(LogLine::new(prefix, pid.unwrap_or(0), LoggedRole::Unknown, time, rest))
     })
 }
 
 /// `2026-12-22 21:39:24.442 1234:M text`, or `I1222 21:39:24.442 1 * 1234:M text`: a wrapper wrote the time instead of the server.
 fn time_first(line: &str) -> Option<LogLine<'_>> {
-    let (prefix, (at_ms, rest)) =
+    let (prefix, (time, rest)) =
         word_starts(line).find_map(|start| Some((&line[..start], wrapper_time(&line[start..])?)))?;
     let (colon, role) =
         [(":M ", LoggedRole::Master), (":S ", LoggedRole::Replica), (":C ", LoggedRole::Child)]
             .into_iter()
             .find_map(|(mark, role)| Some((rest.find(mark)?, role)))?;
     let pid = rest[..colon].rsplit(' ').next()?.parse().ok()?;
-    Some(LogLine::new(prefix, pid, role, at_ms, &rest[colon + 3..]))
+    Some(LogLine::new(prefix, pid, role, time, &rest[colon + 3..]))
 }
 
 /// `Dec 22 21:39:24 host redis[1234]: text`: with `syslog-enabled` the server writes no head.
 fn syslog_line(line: &str) -> Option<LogLine<'_>> {
-    let (at_ms, rest) = syslog_time(line).or_else(|| leading_time(line))?;
+    let (time, rest) = syslog_time(line).or_else(|| leading_time(line))?;
     let (source, text) = rest.split_once("]: ")?;
     let (prefix, pid) = source.rsplit_once('[')?;
     let program = prefix.rsplit(' ').next()?;
@@ -215,7 +225,7 @@ fn syslog_line(line: &str) -> Option<LogLine<'_>> {
         prefix,
         pid.parse().ok()?,
         LoggedRole::Unknown,
-        at_ms,
+        time,
         text,
     ))
 }
@@ -253,6 +263,9 @@ mod tests {
             ("[71] 22 Dec 21:39:24.442 # Cluster state changed: ok", 71),
             ("22 Dec 2026 21:39:24.442 # Cluster state changed: ok", 0),
             ("Dec 22 21:39:24 host redis[71]: Cluster state changed: ok", 71),
+            ("Dec 22 21:39:24.442100 host valkey[71]: Cluster state changed: ok", 71),
+            ("2026-12-22T21:39:24+0100 host redis[71]: Cluster state changed: ok", 71),
+            ("2026-12-22T21:39:24.442100+01:00 host redis-7000[71]: Cluster state changed: ok", 71),
         ] {
             let parsed = LogLine::parse(line).map(|(line, _)| (line.pid, line.role, line.text));
             assert_eq!(parsed, Some((pid, LoggedRole::Unknown, "Cluster state changed: ok")), "{line}");

@@ -8,6 +8,8 @@ use super::id::LoggedId;
 use super::line::{LogLine, LoggedRole};
 use super::notice::Effect;
 use super::said::{LogStatement, Trouble};
+use super::steps::StepBack;
+use super::zone::LogZone;
 
 /// Lines that follow each other within this time count as one stretch of activity.
 const STRETCH_MS: i64 = 1000;
@@ -80,6 +82,10 @@ pub struct Log {
     pub roles: Vec<(i64, LoggedRole)>,
     /// Names and addresses of nodes.
     pub names: BTreeMap<LoggedId, String>,
+    /// The offsets of its timestamps, if they have any.
+    pub zone: Option<LogZone>,
+    /// Where its timestamps go backwards.
+    pub steps_back: Vec<StepBack>,
     /// The number of its lines.
     pub lines: u64,
     /// Warnings with an unknown meaning.
@@ -250,6 +256,10 @@ impl Log {
         self.activity.iter_mut().for_each(|(from, to)| (*from, *to) = (*from + by_ms, *to + by_ms));
         self.recoveries.iter_mut().for_each(|(at_ms, _)| *at_ms += by_ms);
         self.roles.iter_mut().for_each(|(at_ms, _)| *at_ms += by_ms);
+        for step in &mut self.steps_back {
+            step.from_ms += by_ms;
+            step.to_ms += by_ms;
+        }
     }
 
     /// Adds another part of the same log, such as a rotated file. [`Log::sort`] must follow.
@@ -259,6 +269,12 @@ impl Log {
         self.recoveries.extend(other.recoveries);
         self.roles.extend(other.roles);
         self.names.extend(other.names);
+        let is_converted = [self.zone, other.zone].iter().flatten().any(|zone| zone.is_converted);
+        self.zone = other.zone.or(self.zone);
+        if let Some(zone) = &mut self.zone {
+            zone.is_converted = is_converted;
+        }
+        self.steps_back.extend(other.steps_back);
         self.lines += other.lines;
         self.unknown_warnings.add(other.unknown_warnings.count, other.unknown_warnings.first_line);
         self.timeless.add(other.timeless.count, other.timeless.first_line);
@@ -325,6 +341,7 @@ fn join_older_half(activity: &mut Vec<(i64, i64)>) {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::reading::time::WrittenTime;
 
     #[test]
     fn a_long_log_is_reduced_and_its_end_stays_exact() {
@@ -333,10 +350,9 @@ mod tests {
         let text = "DB saved on disk";
         let count = 3 * MOST_STRETCHES as i64;
         for number in 0..count {
-            log.add(
-                &LogLine { prefix: "", pid: 1, role, at_ms: number * 3_000, is_warning: false, text },
-                None,
-            );
+            let at_ms = number * 3_000;
+            let time = WrittenTime::utc(at_ms);
+            log.add(&LogLine { prefix: "", pid: 1, role, time, at_ms, is_warning: false, text }, None);
         }
         assert!(log.activity.len() <= MOST_STRETCHES);
         assert_eq!((log.first_ms(), log.last_ms()), (0, (count - 1) * 3_000));

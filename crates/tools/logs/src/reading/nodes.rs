@@ -13,7 +13,8 @@ use super::log::{Log, TimedStatement};
 use super::notice::Effect;
 use super::said::{IdOrigin, LogStatement};
 use super::segments::{DISORDER_MS, Segment};
-use super::time::{has_year, shift_into_year};
+use super::steps::StepBack;
+use super::time::{HOUR_MS, has_year, shift_into_year};
 use super::unique_names::UniqueNames;
 
 /// Servers in different containers often have the same pid below this.
@@ -26,6 +27,8 @@ const MOST_COMPARED: usize = 1_000;
 /// One or more segments of the same node.
 struct Node {
     segment: Segment,
+    /// The times of the first and the last line of the segment that was joined last.
+    latest_ms: (i64, i64),
     pids: BTreeSet<u32>,
     ids: BTreeSet<LoggedId>,
     /// The ID that its first segment found in nodes.conf.
@@ -49,14 +52,22 @@ pub(crate) fn logs(file: &str, mut segments: Vec<Segment>) -> Vec<Log> {
     let mut nodes: Vec<Node> = Vec::new();
     let mut speakers = BTreeSet::new();
     let mut ids = BTreeSet::new();
-    for next in segments.into_iter().map(Node::of) {
+    for mut next in segments.into_iter().map(Node::of) {
         // Only a known speaker or a known ID can belong to an earlier node.
         let is_new = speakers.insert(next.segment.speaker.clone()) && next.ids.is_disjoint(&ids);
         ids.extend(next.ids.iter().copied());
         let oldest = nodes.len().saturating_sub(MOST_COMPARED);
         match if is_new { None } else { owner(&nodes[oldest..], &next) } {
             Some(index) => nodes[oldest + index].join(next),
-            None => nodes.push(next),
+            None => {
+                // With a pid that many nodes have, this may be the same node after a change of its clock.
+                let step =
+                    nodes.last().filter(|last| last.segment.pid == next.segment.pid).and_then(|last| {
+                        last.step_back_to(&next).filter(|step| step.repeats_an_hour() && last.may_be(&next))
+                    });
+                next.segment.log.steps_back.extend(step);
+                nodes.push(next);
+            }
         }
     }
     // Outside the window a node says nothing, and cannot be told from others.
@@ -116,7 +127,8 @@ impl Node {
         let is_second_process = said().any(|said| said.has_effect(Effect::SecondProcess));
         segment.log.is_mixed = contradicts_itself(&segment.log) && segment.pid < SHARED_PIDS;
         let pids = std::iter::once(segment.pid).gather();
-        Node { segment, pids, ids, loaded, port, is_unused, is_second_process }
+        let latest_ms = segment.span_ms;
+        Node { segment, latest_ms, pids, ids, loaded, port, is_unused, is_second_process }
     }
 
     fn join(&mut self, mut next: Node) {
@@ -132,6 +144,10 @@ impl Node {
             let start = TimedStatement::new(next.segment.span_ms.0, LogStatement::Starting);
             next.segment.log.moments.insert(0, start);
         }
+        if let Some(step) = self.step_back_to(&next) {
+            self.take_step_back(step, &next);
+        }
+        self.latest_ms = next.segment.span_ms;
         let own = self.segment.span_ms;
         let other = next.segment.span_ms;
         self.segment.span_ms = (own.0.min(other.0), own.1.max(other.1));
@@ -141,6 +157,50 @@ impl Node {
         self.ids.extend(next.ids);
         self.port = self.port.or(next.port);
         (self.is_unused, self.is_second_process) = (next.is_unused, false);
+    }
+
+    /// The step back in time to a segment of this node, unless it may be a part that was given twice or in another order.
+    fn step_back_to(&self, next: &Node) -> Option<StepBack> {
+        let (first_ms, from_ms) = self.latest_ms;
+        let (to_ms, last_ms) = next.segment.span_ms;
+        let is_back = to_ms < from_ms - DISORDER_MS && self.segment.section == next.segment.section;
+        if !is_back {
+            return None;
+        }
+        // A newer part followed by an older one, as `cat redis.log*` gives, fits together when it is sorted.
+        let is_overlapping = last_ms > first_ms + DISORDER_MS;
+        let is_before_own_start = self.start_of(next).is_some_and(|start| to_ms < start.at_ms);
+        let is_repeated =
+            self.segment.log.activity.iter().any(|(first, last)| (*first..=*last).contains(&to_ms))
+                && last_ms >= from_ms
+                && next.segment.log.activity.iter().any(|(first, last)| (*first..=*last).contains(&from_ms));
+        let step = StepBack { line: next.segment.first_line, from_ms, to_ms, is_undone: false };
+        ((is_overlapping || is_before_own_start || step.repeats_an_hour()) && !is_repeated).then_some(step)
+    }
+
+    /// The start of the process that wrote a segment, if that is among the lines so far.
+    fn start_of(&self, next: &Node) -> Option<&TimedStatement> {
+        if next.segment.has_start || next.segment.pid != self.segment.pid {
+            return None;
+        }
+        self.segment.log.moments.iter().rfind(|moment| moment.said == LogStatement::Starting)
+    }
+
+    /// Notes a step back in time, and keeps it from looking like a crash and a restart when the lines are sorted.
+    fn take_step_back(&mut self, mut step: StepBack, next: &Node) {
+        let start_ms = self.start_of(next).map(|start| start.at_ms);
+        let log = &mut self.segment.log;
+        step.is_undone = log.zone.is_none() && step.repeats_an_hour() && step.mixes(log, &next.segment.log);
+        if step.is_undone {
+            log.shift(-HOUR_MS);
+            let (first_ms, last_ms) = self.segment.span_ms;
+            self.segment.span_ms = (first_ms - HOUR_MS, last_ms - HOUR_MS);
+        } else if start_ms.is_some_and(|start_ms| step.to_ms < start_ms) {
+            // No line of a process comes before its start.
+            let start = log.moments.iter_mut().rfind(|moment| moment.said == LogStatement::Starting);
+            start.into_iter().for_each(|start| start.at_ms = step.to_ms);
+        }
+        log.steps_back.push(step);
     }
 
     /// Whether its first statement is a failure to start. That shows a new process, even if its first lines are missing.

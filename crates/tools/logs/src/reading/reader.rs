@@ -12,6 +12,7 @@ use super::lines::Lines;
 use super::log::Log;
 use super::nodes;
 use super::segments::Segments;
+use super::time::WrittenTime;
 use super::wrapping::{Numbered, WholeLines};
 
 const BUFFER_BYTES: usize = 1 << 18;
@@ -57,18 +58,22 @@ pub enum LogError {
     TooManyNodes,
 }
 
-/// The period that counts, by the clock of the logs.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+/// The period that counts, by the clock of the logs. Both ends are included.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Window {
-    /// The first ms.
-    pub from_ms: i64,
-    /// The last ms.
-    pub to_ms: i64,
+    /// Its beginning, if it has one.
+    pub from: Option<WrittenTime>,
+    /// Its end, if it has one.
+    pub to: Option<WrittenTime>,
 }
 
-impl Default for Window {
-    fn default() -> Window {
-        Window { from_ms: i64::MIN, to_ms: i64::MAX }
+impl Window {
+    pub(crate) fn begins_after(self, time: WrittenTime) -> bool {
+        self.from.is_some_and(|from| time.compare(from).is_lt())
+    }
+
+    pub(crate) fn contains(self, time: WrittenTime) -> bool {
+        !self.begins_after(time) && self.to.is_none_or(|to| time.compare(to).is_le())
     }
 }
 
@@ -159,5 +164,25 @@ fn instead(first: &str) -> String {
             "this is CLUSTER NODES, which `rcsim doctor` and `rcsim import nodes` read".to_owned()
         }
         _ => format!("no line is a server's log line, with pid and time; the input begins with: {shown}"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::time::moment;
+
+    #[test]
+    fn a_limit_with_an_offset_chooses_one_of_two_equal_hours() {
+        let text = "900:M 2026-10-25T02:30:00.000+02:00 * Cluster state changed: ok
+900:M 2026-10-25T02:10:00.000+01:00 * Cluster state changed: fail
+900:M 2026-10-25T02:40:00.000+01:00 * Cluster state changed: ok";
+        let lines = |from: &str| {
+            let logs = read("db.log", text.as_bytes(), Window { from: moment(from), to: None });
+            logs.expect("it is a log")[0].lines
+        };
+        assert_eq!(lines("2026-10-25T02:20:00+02:00"), 3);
+        assert_eq!(lines("2026-10-25T02:20:00+01:00"), 1);
+        assert_eq!(lines("2026-10-25T02:20:00"), 2);
     }
 }

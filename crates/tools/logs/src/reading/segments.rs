@@ -11,7 +11,8 @@ use super::notice::{Notice, is_harmless};
 use super::reader::Window;
 use super::said::{IdOrigin, LogStatement};
 use super::speaker::{OtherLine, other_line, speaker};
-use super::time::ZONE_MS;
+use super::time::{WrittenTime, ZONE_MS};
+use super::zone::LogZone;
 
 /// Log collectors swap lines that are this close.
 pub(crate) const DISORDER_MS: i64 = 1_000;
@@ -28,6 +29,8 @@ pub(crate) struct Segment {
     /// The number of headings before it.
     pub(crate) section: usize,
     pub(crate) pid: u32,
+    /// The number of its first line in the file.
+    pub(crate) first_line: u64,
     /// Whether it begins with the start of the process.
     pub(crate) has_start: bool,
     /// The times of its first and last line, also outside the window.
@@ -55,6 +58,8 @@ pub(crate) struct Segments {
     last: Option<usize>,
     /// The last prefix, and its speaker.
     prefix: (String, Option<String>),
+    /// The offsets of the timestamps so far.
+    zone: Option<LogZone>,
     /// The pid of the last child in a log without roles.
     child: Option<u32>,
     section: usize,
@@ -208,13 +213,34 @@ impl Segments {
             return;
         }
         self.begin_section(is_start);
+        self.convert_time(&mut line);
         if line.role == LoggedRole::Child && !is_start && self.add_of_child(&line, said.as_ref()) {
             return;
         }
-        let index = self.segment_of(&mut line, said.as_ref());
+        let index = self.segment_of(number, &mut line, said.as_ref());
         self.last = Some(index);
+        self.note_zone(index, &line);
         let is_report = std::mem::take(&mut self.is_report_pending);
         self.kept += self.all[index].add(number, &line, said, is_report, self.window);
+    }
+
+    /// Puts a timestamp with an offset on the clock of the file's first one.
+    fn convert_time(&mut self, line: &mut LogLine<'_>) {
+        if let Some(written_ms) = line.time.offset_ms
+            && line.role != LoggedRole::SignalHandler
+        {
+            let zone = self.zone.insert(LogZone::after(self.zone, written_ms));
+            line.at_ms = zone.converted_ms(line.time);
+        }
+    }
+
+    /// Notes the offset of a segment's line. Other nodes in the same file may write none.
+    fn note_zone(&mut self, segment: usize, line: &LogLine<'_>) {
+        let log = &mut self.all[segment].log;
+        let is_relevant = log.zone.is_none() || self.window.contains(line.time);
+        if line.time.offset_ms.is_some() && is_relevant {
+            log.zone = self.zone;
+        }
     }
 
     /// Begins a section if a heading came before this line. Prose before the start of a process is from a start script.
@@ -239,13 +265,13 @@ impl Segments {
         let is_open = |index: &usize| open.is_some_and(|open| open.values().any(|other| other == index));
         let parent = self.last.filter(is_open).or_else(|| open?.values().max().copied());
         match (parent, said) {
-            (Some(parent), Some(said @ LogStatement::Trouble(..))) if is_inside(self.window, line.at_ms) => {
+            (Some(parent), Some(said @ LogStatement::Trouble(..))) if self.window.contains(line.time) => {
                 self.kept += usize::from(self.all[parent].log.note(line.at_ms, said.clone()));
                 true
             }
             (Some(parent), Some(LogStatement::Fatal(_) | LogStatement::CrashReport)) => {
                 self.all[parent].is_crashing = true;
-                if is_inside(self.window, line.at_ms) {
+                if self.window.contains(line.time) {
                     self.kept += usize::from(
                         self.all[parent]
                             .log
@@ -257,7 +283,7 @@ impl Segments {
             (None, Some(LogStatement::Trouble(..))) => false,
             (_, Some(_)) => true,
             (Some(parent), None) => {
-                if is_inside(self.window, line.at_ms) {
+                if self.window.contains(line.time) {
                     self.all[parent].log.note_recovery(line);
                 }
                 true
@@ -267,15 +293,12 @@ impl Segments {
     }
 
     /// Finds or begins the segment of a line, and puts the time of a signal handler's line into the time zone of the others.
-    fn segment_of(&mut self, line: &mut LogLine<'_>, said: Option<&LogStatement>) -> usize {
+    fn segment_of(&mut self, number: u64, line: &mut LogLine<'_>, said: Option<&LogStatement>) -> usize {
         let speaker = self.prefix.1.as_deref().unwrap_or("");
         let open = self.open.get(speaker);
         let own = open.and_then(|open| open.get(&line.pid)).copied();
-        if let Some(last_ms) = own.map(|own| self.all[own].span_ms.1)
-            && line.role == LoggedRole::SignalHandler
-        {
-            let zones = (line.at_ms + DISORDER_MS - last_ms).div_euclid(ZONE_MS);
-            line.at_ms = (line.at_ms - zones * ZONE_MS).max(last_ms);
+        if line.role == LoggedRole::SignalHandler {
+            place_signal(line, own.map(|own| &self.all[own]), self.zone);
         }
         let continues = |index: &usize| self.all[*index].is_continued_by(line, said);
         if let Some(own) = own.filter(continues) {
@@ -304,7 +327,14 @@ impl Segments {
             let label = self.label.clone();
             let section = self.section;
             let span_ms = (line.at_ms, line.at_ms);
-            self.all.push(Segment { speaker, label, section, span_ms, ..Segment::default() });
+            self.all.push(Segment {
+                speaker,
+                label,
+                section,
+                span_ms,
+                first_line: number,
+                ..Segment::default()
+            });
             self.all.len() - 1
         });
         let open = self.open.entry(speaker.to_owned()).or_default();
@@ -343,7 +373,7 @@ impl Segment {
     ) -> usize {
         let before = self.log.moments.len();
         let is_start = said.as_ref().is_some_and(LogStatement::is_of_start);
-        let is_counted = is_inside(window, line.at_ms);
+        let is_counted = window.contains(line.time);
         self.span_ms.1 = self.span_ms.1.max(line.at_ms);
         // A process that writes of other things has survived the crash of its child.
         self.is_crashing &= !said
@@ -368,7 +398,7 @@ impl Segment {
                 said.filter(|said| !matches!(said, LogStatement::Starting | LogStatement::StillStarting));
             self.log.add(line, said);
         } else if let Some(said) = said
-            && line.at_ms < window.from_ms
+            && window.begins_after(line.time)
         {
             self.remember(said, line.at_ms);
         }
@@ -386,12 +416,25 @@ impl Segment {
     }
 }
 
+/// Puts the line of a signal handler, which has whole seconds in UTC, on the clock of the other lines of its process.
+fn place_signal(line: &mut LogLine<'_>, process: Option<&Segment>, file_zone: Option<LogZone>) {
+    let utc_ms = line.time.local_ms;
+    let last_ms = process.map(|process| process.span_ms.1);
+    if let Some(zone) = process.map_or(file_zone, |process| process.log.zone) {
+        line.time = zone.written(utc_ms);
+        line.at_ms = zone.converted_ms(line.time).max(last_ms.unwrap_or(i64::MIN));
+        return;
+    }
+    // The time zone is unknown, so it is taken to be the one that puts this line soonest after the last.
+    if let Some(last_ms) = last_ms {
+        let zones = (utc_ms + DISORDER_MS - last_ms).div_euclid(ZONE_MS);
+        line.at_ms = (utc_ms - zones * ZONE_MS).max(last_ms);
+    }
+    line.time = WrittenTime { local_ms: line.at_ms, offset_ms: None };
+}
+
 /// Whether a line without a head has the message of a server, at its beginning or after some kind of prefix.
 fn has_message(line: &str) -> bool {
     let starts = ["# ", "* ", ": ", "] ", ":M ", ":S "].into_iter().filter_map(|mark| line.split_once(mark));
     starts.map(|(_, rest)| rest).chain([line]).any(|rest| LogStatement::parse(rest.trim()).is_some())
-}
-
-fn is_inside(window: Window, at_ms: i64) -> bool {
-    (window.from_ms..=window.to_ms).contains(&at_ms)
 }

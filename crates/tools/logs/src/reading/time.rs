@@ -1,162 +1,106 @@
 //! Times as logs write them, and as ms since 1970.
 
-use rcsim_protocol::calendar::{self, days};
+use std::cmp::Ordering;
 
-/// `22 Dec 2026 21:39:24.442 ` at the beginning of a text, and what follows it: nearly all lines of long logs have this form.
-fn usual_time(text: &str) -> Option<(i64, &str)> {
-    let (time, rest) = text.as_bytes().split_at_checked(25)?;
-    let [
-        d,
-        dd,
-        b' ',
-        a,
-        b,
-        c,
-        b' ',
-        y,
-        yy,
-        yyy,
-        yyyy,
-        b' ',
-        h,
-        hh,
-        b':',
-        m,
-        mm,
-        b':',
-        s,
-        ss,
-        b'.',
-        f,
-        ff,
-        fff,
-        b' ',
-    ] = time
-    else {
-        return None;
-    };
-    let month = 1 + MONTHS.iter().position(|month| month.as_bytes() == [*a, *b, *c])? as i64;
-    let number = |digits: &[&u8]| {
-        digits.iter().try_fold(0, |number, digit| {
-            digit.is_ascii_digit().then(|| number * 10 + i64::from(**digit - b'0'))
-        })
-    };
-    let day = days(number(&[y, yy, yyy, yyyy])?, month, number(&[d, dd])?)?;
-    let minutes = number(&[h, hh])? * 60 + number(&[m, mm])?;
-    let ms = (minutes * 60 + number(&[s, ss])?) * 1000 + number(&[f, ff, fff])?;
-    Some((day * DAY_MS + ms, &text[text.len() - rest.len()..]))
+use jiff::SignedDuration;
+use jiff::civil::{DateTime, date};
+use jiff::fmt::strtime::BrokenDownTime;
+use jiff::fmt::temporal::Pieces;
+use jiff::tz::Offset;
+
+/// Time zones differ by multiples of this.
+pub const ZONE_MS: i64 = 900_000;
+/// Summer time begins and ends with a step of this size.
+pub(crate) const HOUR_MS: i64 = 3_600_000;
+
+/// Stands for the year in logs that have none (before Redis 5): a leap year before the first Redis.
+const NO_YEAR: i16 = 2000;
+const EPOCH: DateTime = date(1970, 1, 1).at(0, 0, 0, 0);
+
+/// A time as a log or a person wrote it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct WrittenTime {
+    /// What the clock showed, as ms since 1970.
+    pub local_ms: i64,
+    /// How far that clock was ahead of UTC, if the text has an offset.
+    pub offset_ms: Option<i64>,
+}
+
+impl WrittenTime {
+    /// A time in ms since 1970, which is in UTC by definition.
+    pub(crate) fn utc(at_ms: i64) -> WrittenTime {
+        WrittenTime { local_ms: at_ms, offset_ms: Some(0) }
+    }
+
+    /// The order of two instants if both have an offset, and otherwise the order of what their clocks showed.
+    pub(crate) fn compare(self, other: WrittenTime) -> Ordering {
+        let lead_ms = self.offset_ms.zip(other.offset_ms).map_or(0, |(own_ms, other_ms)| own_ms - other_ms);
+        (self.local_ms - lead_ms).cmp(&other.local_ms)
+    }
+
+    fn of(time: DateTime, offset: Option<Offset>) -> Option<WrittenTime> {
+        let local_ms = i64::try_from(time.duration_since(EPOCH).as_millis()).ok()?;
+        let offset_ms = offset.map(|offset| i64::from(offset.seconds()) * 1000);
+        (local_ms >= 0).then_some(WrittenTime { local_ms, offset_ms })
+    }
 }
 
 /// A time at the beginning of a text, and what follows it: `22 Dec 2026 21:39:24.442`, `22 Dec 21:39:24.442`,
 /// `2026-12-22T21:39:24.442+01:00` or milliseconds since 1970.
-pub(crate) fn leading_time(text: &str) -> Option<(i64, &str)> {
-    usual_time(text).or_else(|| any_time(text))
+pub(crate) fn leading_time(text: &str) -> Option<(WrittenTime, &str)> {
+    in_format("%d %b %Y %T%.f", text)
+        .or_else(|| in_format("%d %b %T%.f", text))
+        .or_else(|| iso_time(text, 1))
+        .or_else(|| unix_time(text))
 }
 
-fn any_time(text: &str) -> Option<(i64, &str)> {
-    let (first, rest) = text.split_once(' ').unwrap_or((text, ""));
-    if first.len() == 13 && first.bytes().all(|byte| byte.is_ascii_digit()) {
-        return Some((first.parse().ok()?, rest));
-    }
-    if let Some((date, clock)) = first.split_once('T') {
-        let mut parts = date.splitn(3, '-').map(str::parse::<i64>);
-        let [year, month, day] = [parts.next()?.ok()?, parts.next()?.ok()?, parts.next()?.ok()?];
-        let (clock, _zone) = clock.split_at(clock.find(['+', '-', 'Z']).unwrap_or(clock.len()));
-        return Some((days(year, month, day)? * DAY_MS + of_day_ms(clock)?, rest));
-    }
-    let day = first.parse().ok()?;
-    let (name, rest) = rest.split_once(' ')?;
-    let month = 1 + MONTHS.iter().position(|month| *month == name)? as i64;
-    let (word, after) = rest.split_once(' ').unwrap_or((rest, ""));
-    // Old servers write no year.
-    let (year, clock, rest) = match word.parse::<i64>() {
-        Ok(year) => {
-            let (clock, rest) = after.split_once(' ').unwrap_or((after, ""));
-            (year, clock, rest)
-        }
-        Err(_) => (NO_YEAR, word, after),
-    };
-    Some((days(year, month, day)? * DAY_MS + of_day_ms(clock)?, rest))
-}
-
-/// A time that a person writes as the logs do, in ms since 1970.
-pub fn moment(text: &str) -> Option<i64> {
-    let (at_ms, rest) = leading_time(text.trim())?;
-    rest.is_empty().then_some(at_ms)
+/// A time that a person writes as the logs do.
+pub fn moment(text: &str) -> Option<WrittenTime> {
+    let (time, rest) = leading_time(text.trim())?;
+    rest.is_empty().then_some(time)
 }
 
 /// A time as syslog writes it, `Dec 22 21:39:24`, at the beginning of a text, and what follows it.
-pub(crate) fn syslog_time(text: &str) -> Option<(i64, &str)> {
-    let (name, rest) = text.split_once(' ')?;
-    let month = 1 + MONTHS.iter().position(|month| *month == name)? as i64;
-    let (day, rest) = rest.trim_start().split_once(' ')?;
-    let (clock, rest) = rest.split_once(' ')?;
-    Some((days(NO_YEAR, month, day.parse().ok()?)? * DAY_MS + of_day_ms(clock)?, rest))
+pub(crate) fn syslog_time(text: &str) -> Option<(WrittenTime, &str)> {
+    in_format("%b %e %T%.f", text)
 }
 
-/// A time as wrappers write it, `2026-12-22 21:39:24.442` or `I1222 21:39:24.442` (klog), and what follows it.
-pub(crate) fn wrapper_time(text: &str) -> Option<(i64, &str)> {
-    let mut words = text.trim_start().splitn(3, ' ');
-    let date = words.next()?;
-    let clock = words.next()?;
-    let rest = words.next()?;
-    let day = match date.strip_prefix(['I', 'W', 'E']) {
-        Some(digits) => days(NO_YEAR, digits.get(..2)?.parse().ok()?, digits.get(2..)?.parse().ok()?)?,
-        None => {
-            days(date.get(..4)?.parse().ok()?, date.get(5..7)?.parse().ok()?, date.get(8..)?.parse().ok()?)?
-        }
-    };
-    Some((day * DAY_MS + of_day_ms(clock)?, rest))
+/// A time as wrappers write it, and what follows it: `2026-12-22 21:39:24.442`, `2026/12/22 21:39:24` (Go) or
+/// `I1222 21:39:24.442` (klog).
+pub(crate) fn wrapper_time(text: &str) -> Option<(WrittenTime, &str)> {
+    let text = text.trim_start();
+    match text.strip_prefix(['I', 'W', 'E']) {
+        Some(klog) => in_format("%m%d %T%.f", klog),
+        None => iso_time(text, 2).or_else(|| in_format("%Y/%m/%d %T%.f", text)),
+    }
 }
 
-/// Whether a word is the name of a month, as in logs.
+/// Whether a word is the name of a month, as in logs. In lower case it is more likely that of a host.
 pub(crate) fn is_month(word: &str) -> bool {
-    MONTHS.contains(&word)
+    word.starts_with(char::is_uppercase) && BrokenDownTime::parse("%b", word).is_ok()
 }
 
 /// Whether a time is from a line that has a year.
 pub fn has_year(at_ms: i64) -> bool {
-    date(at_ms).0 != NO_YEAR
+    civil(at_ms).year() != NO_YEAR
 }
 
 /// The shift, in ms, that moves a time without a year into the year of another time.
 pub fn shift_into_year(at_ms: i64, other_ms: i64) -> i64 {
-    let (_, month, day) = date(at_ms);
-    days(date(other_ms).0, month, day).map_or(0, |days| (days - at_ms.div_euclid(DAY_MS)) * DAY_MS)
+    let time = civil(at_ms);
+    let moved = time.with().year(civil(other_ms).year()).build();
+    moved.map_or(0, |moved| moved.duration_since(time).as_secs() * 1000)
 }
 
-/// Stands for the year in logs that have none (before Redis 5): a leap year before the first Redis.
-const NO_YEAR: i64 = 2000;
-const DAY_MS: i64 = 86_400_000;
-/// Time zones differ by multiples of this.
-pub const ZONE_MS: i64 = 900_000;
-const MONTHS: [&str; 12] =
-    ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
-
-/// `21:39:24.442` as ms since midnight.
-fn of_day_ms(clock: &str) -> Option<i64> {
-    let mut parts = clock.splitn(3, ':');
-    let hour = parts.next()?.parse::<i64>().ok()?;
-    let minute = parts.next()?.parse::<i64>().ok()?;
-    let seconds = parts.next()?;
-    let (second, fraction) = seconds.split_once(['.', ',']).unwrap_or((seconds, ""));
-    let digits: String = fraction.chars().chain("000".chars()).take(3).collect();
-    let second = second.parse::<i64>().ok()?;
-    let ms = digits.parse::<i64>().ok()?;
-    let is_time = (0..24).contains(&hour) && (0..60).contains(&minute) && (0..=60).contains(&second);
-    is_time.then(|| ((hour * 60 + minute) * 60 + second) * 1000 + ms)
-}
-
-/// Year, month and day.
-fn date(at_ms: i64) -> (i64, i64, i64) {
-    calendar::date(at_ms.div_euclid(DAY_MS))
+/// Whether clocks are changed at this time of the day. All countries with summer time do that between 23:00 and 04:00.
+pub(crate) fn is_at_night(at_ms: i64) -> bool {
+    matches!(civil(at_ms).hour(), 23 | 0..=3)
 }
 
 /// The day as the logs write it: `22 Dec 2026`, or `22 Dec` if they have no year.
 pub fn day(at_ms: i64) -> String {
-    let (year, month, day) = date(at_ms);
-    let year = if year == NO_YEAR { String::new() } else { format!(" {year}") };
-    format!("{day:02} {}{year}", MONTHS[month as usize - 1])
+    let format = if has_year(at_ms) { "%d %b %Y" } else { "%d %b" };
+    civil(at_ms).strftime(format).to_string()
 }
 
 /// A time as the logs write it: `22 Dec 2026 21:39:24.442`.
@@ -166,23 +110,94 @@ pub fn written(at_ms: i64) -> String {
 
 /// The time of the day: `21:39:24.442`.
 pub fn clock(at_ms: i64) -> String {
-    let ms = at_ms.rem_euclid(DAY_MS);
-    format!("{:02}:{:02}:{:02}.{:03}", ms / 3_600_000, ms / 60_000 % 60, ms / 1000 % 60, ms % 1000)
+    civil(at_ms).strftime("%T%.3f").to_string()
+}
+
+/// An offset from UTC: `UTC+01`, `UTC+05:30`.
+pub(crate) fn zone_name(offset_ms: i64) -> String {
+    let offset = Offset::try_from(SignedDuration::from_millis(offset_ms));
+    format!("UTC{}", offset.expect("it is the offset of a timestamp that was read"))
+}
+
+fn civil(at_ms: i64) -> DateTime {
+    EPOCH.saturating_add(SignedDuration::from_millis(at_ms))
+}
+
+/// A time in a format of `strptime` at the beginning of a text, and the words after it.
+fn in_format<'a>(format: &str, text: &'a str) -> Option<(WrittenTime, &'a str)> {
+    // The parser skips blanks, which would become a part of the time instead of the prefix.
+    if text.starts_with(' ') {
+        return None;
+    }
+    let (mut fields, length) = BrokenDownTime::parse_prefix(format, text).ok()?;
+    fields.set_year(fields.year().or(Some(NO_YEAR))).ok()?;
+    let rest = match &text[length..] {
+        "" => "",
+        rest => rest.strip_prefix(' ')?,
+    };
+    Some((WrittenTime::of(fields.to_datetime().ok()?, None)?, rest))
+}
+
+/// A time of ISO 8601 in this many words at the beginning of a text, and the words after it.
+fn iso_time(text: &str, words: usize) -> Option<(WrittenTime, &str)> {
+    let (time, rest) = split_after(text, words);
+    let pieces = Pieces::parse(time).ok()?;
+    let time = pieces.date().to_datetime(pieces.time()?);
+    Some((WrittenTime::of(time, pieces.to_numeric_offset())?, rest))
+}
+
+fn unix_time(text: &str) -> Option<(WrittenTime, &str)> {
+    let (digits, rest) = split_after(text, 1);
+    if digits.len() != 13 || !digits.bytes().all(|byte| byte.is_ascii_digit()) {
+        return None;
+    }
+    Some((WrittenTime::utc(digits.parse().ok()?), rest))
+}
+
+fn split_after(text: &str, words: usize) -> (&str, &str) {
+    match text.match_indices(' ').nth(words - 1) {
+        Some((blank, _)) => (&text[..blank], &text[blank + 1..]),
+        None => (text, ""),
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    fn shown(time: WrittenTime) -> String {
+        format!("{} {}", written(time.local_ms), time.offset_ms.map_or("local".to_owned(), zone_name))
+    }
+
     #[test]
-    fn days_are_those_of_the_calendar() {
-        for (day, text) in [(0, "01 Jan 1970"), (19_782, "29 Feb 2024"), (20_819, "01 Jan 2027")] {
-            assert_eq!(written(day * DAY_MS), format!("{text} 00:00:00.000"));
+    fn a_time_keeps_its_offset_and_gets_no_year_that_it_lacks() {
+        for (text, expected) in [
+            ("29 Feb 10:00:00.5", "29 Feb 10:00:00.500 local"),
+            ("1 Jan 2027 00:00:00", "01 Jan 2027 00:00:00.000 local"),
+            ("2026-10-25T02:03:04", "25 Oct 2026 02:03:04.000 local"),
+            ("2026-10-25T02:03:04.123456789Z", "25 Oct 2026 02:03:04.123 UTC+00"),
+            ("2026-10-25T02:03:04.123+05:30", "25 Oct 2026 02:03:04.123 UTC+05:30"),
+            ("2026-10-25T02:03:04-0800", "25 Oct 2026 02:03:04.000 UTC-08"),
+            ("1797975564442", "22 Dec 2026 21:39:24.442 UTC+00"),
+        ] {
+            assert_eq!(moment(text).map(shown).as_deref(), Some(expected));
+        }
+        for text in
+            ["31 Feb 2026 10:00:00", "2026-10-25T02:03:04+later", "2026-10-25", "22 Dec 2026 24:00:00"]
+        {
+            assert_eq!(moment(text), None, "{text}");
         }
     }
 
     #[test]
-    fn a_time_without_a_year_gets_none() {
-        assert_eq!(moment("29 Feb 10:00:00.5").map(written).as_deref(), Some("29 Feb 10:00:00.500"));
+    fn the_times_of_wrappers_and_of_syslog_are_read() {
+        for (found, expected) in [
+            (wrapper_time("2026-12-22 21:39:24,442 rest"), "22 Dec 2026 21:39:24.442 local"),
+            (wrapper_time("2026/12/22 21:39:24 rest"), "22 Dec 2026 21:39:24.000 local"),
+            (wrapper_time("I1222 21:39:24.442100 rest"), "22 Dec 21:39:24.442 local"),
+            (syslog_time("Dec  2 21:39:24 rest"), "02 Dec 21:39:24.000 local"),
+        ] {
+            assert_eq!(found.map(|(time, rest)| (shown(time), rest)), Some((expected.to_owned(), "rest")));
+        }
     }
 }

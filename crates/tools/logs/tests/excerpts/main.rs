@@ -8,6 +8,7 @@ mod nights;
 mod recoveries;
 mod several_logs;
 mod sync_loops;
+mod times;
 mod wrapped;
 
 use rcsim_logs::{Certainty, IncidentExplanation, LoggedIncident, Window, answer, read, report, scenario};

@@ -9,7 +9,7 @@ use rcsim_logs::{
 use rcsim_runner::{Options, run, vocabulary};
 
 /// The logs of an incident, in the order of their names.
-fn logs(incident: &str) -> Vec<(String, String)> {
+pub(super) fn logs(incident: &str) -> Vec<(String, String)> {
     let folder = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/data").join(incident);
     let mut files: Vec<PathBuf> =
         fs::read_dir(folder).expect("there are data").map(|file| file.expect("a file").path()).collect();
