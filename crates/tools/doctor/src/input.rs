@@ -4,6 +4,7 @@ mod cluster_check;
 mod cluster_shards;
 mod collected;
 mod node_lines;
+mod prefixes;
 mod server_info;
 mod short_ids;
 mod text;
@@ -13,6 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use rcsim_protocol::NodeId;
+use rcsim_protocol::phrases::{agreeing, counted};
 use rcsim_report::escape::in_line;
 use thiserror::Error;
 
@@ -21,6 +23,7 @@ pub(crate) use collected::Silence;
 pub(crate) use server_info::ServerInfo;
 
 use crate::view::{RecordedView, Source, names_only_listed_masters};
+use crate::words::listed;
 use text::Line;
 
 /// The most lines in one text: twice the tables of all nodes of a cluster of 1,000.
@@ -95,15 +98,21 @@ impl Input {
     /// [`PasteError`], if the text lists no node or is too large, or if a line has an impossible value.
     pub fn add(&mut self, name: &str, text: &str) -> Result<(), PasteError> {
         let mut lines = text::lines(text, MOST_LINES).ok_or(PasteError::TooManyLines)?;
+        prefixes::remove(&mut lines);
         self.short_ids.extend(short_ids::complete(&mut lines, &self.ids));
         let before = self.views.len();
         let mut first_silence = None;
+        let mut unattributed = Vec::new();
         for section in collected::sections(&mut lines) {
             let views = read_views(section.lines)?;
             let is_collected = section.is_collected();
             first_silence = first_silence.or((is_collected && views.is_empty()).then(|| section.silence()));
-            if !is_collected && views.iter().all(|view| view.info == ServerInfo::default()) {
-                self.loose_infos.extend(ServerInfo::read_several(section.lines));
+            if views.iter().all(|view| view.info == ServerInfo::default()) {
+                if !is_collected {
+                    self.loose_infos.extend(ServerInfo::read_several(section.lines));
+                } else if !views.is_empty() && ServerInfo::read(section.lines).is_master.is_some() {
+                    unattributed.push(section.lines[0].number.to_string());
+                }
             }
             if !is_collected {
                 self.tool_errors.extend(server_error(section.lines));
@@ -143,6 +152,7 @@ impl Input {
             return Err(PasteError::NoNodes { found });
         }
         self.notes.extend(unused_lines(&in_line(name), &lines));
+        self.notes.extend(unused_fields(&in_line(name), &lines, &unattributed));
         Ok(())
     }
 }
@@ -224,6 +234,30 @@ fn unused_lines(name: &str, lines: &[Line]) -> Vec<String> {
     rest.dedup();
     if !rest.is_empty() {
         notes.push(format!("more lines of {name} with node ids were not used: {}", rest.join(", ")));
+    }
+    notes
+}
+
+/// Mentions the replies other than node tables that were not used. They are not quoted, because a prefix may be any text.
+/// `unattributed` has the first lines of the collect script's sections whose INFO does not fit their node table.
+fn unused_fields(name: &str, lines: &[Line], unattributed: &[String]) -> Vec<String> {
+    let mut notes = Vec::new();
+    let hidden: Vec<&Line> = lines.iter().filter(|line| !line.is_used && line.hides_a_field()).collect();
+    if let Some(first) = hidden.first() {
+        notes.push(format!(
+            "doctor has skipped {} of {name} with other text before a field of INFO, beginning at line {}; remove that \
+             text, or pass the output unchanged",
+            counted(hidden.len(), "line"),
+            first.number
+        ));
+    }
+    if !unattributed.is_empty() {
+        notes.push(format!(
+            "the INFO after {} {} of {name} was not used: it does not belong to exactly one node table. Collect again, \
+             and pass the output unchanged",
+            agreeing(unattributed.len(), "line", "lines"),
+            listed(unattributed)
+        ));
     }
     notes
 }

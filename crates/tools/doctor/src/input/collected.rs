@@ -6,7 +6,7 @@ use super::text::{Line, host_and_port};
 pub const COLLECT_SCRIPT: &str = include_str!("collect.sh");
 
 /// The script prints this before the replies of each node.
-const HEADING: &str = "=== rcsim node ";
+pub(super) const HEADING: &str = "=== rcsim node ";
 
 /// Why an address gave no node table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -70,7 +70,8 @@ impl Section<'_> {
         ];
         let sign = SIGNS.iter().find(|(words, _)| self.lines.iter().any(|line| line.text.contains(words)));
         // redis-cli warns of a password on its command line.
-        let is_no_reply = |line: &Line| line.text.trim().is_empty() || line.text.starts_with("Warning: ");
+        let is_no_reply =
+            |line: &Line| line.text.trim().is_empty() || line.text.trim_start().starts_with("Warning: ");
         match sign {
             Some((_, silence)) => *silence,
             None if self.lines[1..].iter().all(is_no_reply) => Silence::NoReply,

@@ -43,7 +43,7 @@ pub(super) struct NodeRecord {
 
 /// The records in the order of the text. Marks their lines as used.
 pub(super) fn records(lines: &mut [Line]) -> Result<Vec<Record>, PasteError> {
-    let width = lines.iter().map(|line| line.text.chars().count()).max().unwrap_or(0);
+    let width = lines.iter().map(|line| line.width).max().unwrap_or(0);
     let mut records = Vec::new();
     let mut index = 0;
     while index < lines.len() {
@@ -83,7 +83,7 @@ fn joined(lines: &[Line], width: usize) -> Option<(String, usize)> {
     // The fields and the last word: the slots between them were checked, and may be thousands.
     let mut ends = text.clone();
     while let Some(next) = lines.get(taken) {
-        let is_full = width >= LEAST_WIDTH && lines[taken - 1].text.chars().count() == width;
+        let is_full = width >= LEAST_WIDTH && lines[taken - 1].width == width;
         let Some(longer) = with_more_slots(&ends, &without_prefix(next), is_full) else { break };
         text.push_str(&longer[ends.len()..]);
         let words = fields(&longer);

@@ -26,6 +26,8 @@ pub(super) struct Line {
     /// Its number in the file, from 1. A line with escaped line ends gives several lines with one number.
     pub(super) number: usize,
     pub(super) text: String,
+    /// The number of its characters with its prefix, which shows whether it reached a terminal's edge.
+    pub(super) width: usize,
     /// A reader has taken it.
     pub(super) is_used: bool,
 }
@@ -60,6 +62,25 @@ impl Line {
         text.len() >= 3 && text.bytes().all(|byte| byte.is_ascii_hexdigit()) && text.parse::<u64>().is_err()
     }
 
+    /// Whether it has a field of INFO after some other text, where no reader looks for one.
+    pub(super) fn hides_a_field(&self) -> bool {
+        let text = self.text.trim();
+        let is_of_name = |letter: char| letter.is_ascii_alphanumeric() || letter == '_';
+        let mut colons = text.match_indices(':').map(|(at, _)| (&text[..at], &text[at + 1..]));
+        let first_field = colons.find_map(|(before, value)| {
+            let name = before.rsplit(|letter| !is_of_name(letter)).next()?;
+            let is_known = name.contains('_') || matches!(name, "role" | "db0");
+            (is_known && value.starts_with(is_of_name)).then_some(before.len() - name.len())
+        });
+        // Some names have further marks, as in `cmdstat_cluster|failover`, and some values have colons.
+        let begins_with_field = text.split_once(':').is_some_and(|(name, value)| {
+            name.starts_with(|first: char| first.is_ascii_lowercase())
+                && !name.contains(' ')
+                && !value.starts_with(' ')
+        });
+        first_field.is_some_and(|start| start > 0) && !begins_with_field && !text.starts_with("user ")
+    }
+
     /// Whether it is a command that shows only some lines of the node table.
     pub(super) fn filters_the_table(&self) -> bool {
         let text = self.text.to_ascii_lowercase();
@@ -78,7 +99,12 @@ pub(super) fn lines(text: &str, most: usize) -> Option<Vec<Line>> {
     let mut lines = Vec::new();
     for (index, line) in text.lines().enumerate() {
         let line = unescaped(line);
-        let part = |text: &str| Line { number: index + 1, text: text.to_owned(), is_used: false };
+        let part = |text: &str| Line {
+            number: index + 1,
+            text: text.to_owned(),
+            width: text.chars().count(),
+            is_used: false,
+        };
         lines.extend(line.split('\n').take(most + 1).map(part));
         if lines.len() > most {
             return None;

@@ -4,6 +4,7 @@ mod answers;
 mod health;
 mod imported;
 mod lost_data;
+mod prefixes;
 mod regressions;
 mod single_view;
 mod summary;
