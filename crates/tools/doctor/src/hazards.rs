@@ -8,7 +8,7 @@ use rcsim_protocol::{SharedSort, SlotSet};
 
 use crate::cluster_state::{ClusterState, Status};
 use crate::health::{Memory, may_have_only_copy};
-use crate::lost_data::has_restarted;
+use crate::lost_data::may_have_loaded_files;
 use crate::step::Step;
 use crate::words::slots_text;
 
@@ -133,10 +133,10 @@ fn revived_keys(state: &ClusterState, step: &Step) -> Option<String> {
         return None;
     };
     let sent: SlotSet = state.open_slots.iter().filter(|mark| mark.is_source).map(|mark| mark.slot).collect();
-    (has_restarted(state, *holder) && !slots.without(&sent).is_empty()).then(|| {
+    (may_have_loaded_files(state, *holder) && !slots.without(&sent).is_empty()).then(|| {
         format!(
-            "{name} has loaded keys of other masters from its files. This repair makes them visible, and so brings back \
-             keys that clients have deleted since. If their owner lacks no keys, first delete them on {name}: send ASKING \
+            "{name} may have loaded keys of other masters from its files. This repair makes them visible, and so brings \
+             back keys that clients have deleted since. If their owner lacks no keys, first delete them on {name}: send ASKING \
              and DEL for each over one connection",
             name = state.name(*holder)
         )

@@ -24,7 +24,8 @@ use rcsim_protocol::phrases::{agreeing, counted};
 use crate::cluster_state::ClusterState;
 use crate::input::{ServerInfo, Silence};
 
-pub(crate) use history::{has_restarted, lacks_writes};
+use history::{Origin, Statistics};
+pub(crate) use history::{lacks_writes, may_have_loaded_files};
 pub(crate) use rescue::{copy_step, rescue};
 
 /// The answer to "were data lost?", the most harmless first.
@@ -118,7 +119,8 @@ impl LostData {
         match missing_evidence(state) {
             Some(why) if worst == Verdict::NoSign => findings = vec![Finding::new(Verdict::CannotTell, why)],
             _ if findings.is_empty() => {
-                let checked = "no master has restarted with older data or lacks keys that the others suggest";
+                let checked =
+                    "no master shows a restart with older data, or lacks keys that the others suggest";
                 findings.push(Finding::new(Verdict::NoSign, checked.to_owned()));
             }
             _ if worst > Verdict::NoSign => findings.retain(|finding| finding.verdict > Verdict::NoSign),
@@ -198,13 +200,34 @@ fn missing_evidence(state: &ClusterState) -> Option<String> {
     let without_info =
         lacking(running, &|info| info.started_ms().is_some() && info.field("master_replid").is_some());
     let serving = state.select(|node| node.runs() && !node.is_outside && !node.slots.is_empty());
-    let uncounted = lacking(serving, &|info| info.number("rcsim_filled_slots").is_some());
+    let uncounted = lacking(serving.clone(), &|info| info.number("rcsim_filled_slots").is_some());
     let facts = if !without_info.is_empty() {
         format!("the uptime and replication ID of {}", state.names(&without_info))
     } else if !uncounted.is_empty() {
         format!("the empty slots of {}", state.names(&uncounted))
     } else {
-        return None;
+        return unknown_history(state, &serving);
     };
     Some(format!("the input lacks {facts}, which the script of `rcsim doctor --collect` gathers"))
+}
+
+/// The reason why the counters of these masters do not show all that has happened to them.
+fn unknown_history(state: &ClusterState, masters: &[usize]) -> Option<String> {
+    let with = |test: &dyn Fn(&ServerInfo) -> bool| {
+        Vec::from_iter(masters.iter().copied().filter(|master| state.info(*master).is_some_and(test)))
+    };
+    let reset = with(&|info| history::statistics(info) == Statistics::SinceReset);
+    if !reset.is_empty() {
+        let names = state.names(&reset);
+        return Some(format!(
+            "CONFIG RESETSTAT has cleared the counters of {names}, so some checks were not possible"
+        ));
+    }
+    let unknown = with(&|info| history::origin(info) == Origin::Unknown);
+    (!unknown.is_empty()).then(|| {
+        let names = state.names(&unknown);
+        format!(
+            "the input does not show whether {names} got the keys from clients, from a master or from files"
+        )
+    })
 }

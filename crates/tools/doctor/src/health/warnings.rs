@@ -16,7 +16,7 @@ use crate::words::listed;
 const NEARLY_FULL_PERCENT: u64 = 90;
 /// The default of `min-replicas-max-lag`.
 const LONG_LAG_S: u64 = 10;
-/// The fields of INFO that count refusals and losses since the start, with what they count.
+/// The fields of INFO that count refusals and losses since the start or CONFIG RESETSTAT, with what they count.
 const COUNTERS: [(&str, &str); 9] = [
     ("errorstat_OOM", "commands refused with OOM"),
     ("errorstat_MISCONF", "commands refused with MISCONF"),
@@ -100,7 +100,10 @@ pub(crate) fn warnings(state: &ClusterState) -> Vec<String> {
         };
         let counts: Vec<String> = infos(state).filter_map(count).collect();
         let start = agreeing(counts.len(), "the node's start", "the nodes' starts");
-        sentences.extend((!counts.is_empty()).then(|| format!("{what} since {start}: {}", listed(&counts))));
+        sentences.extend(
+            (!counts.is_empty())
+                .then(|| format!("{what} since {start} or CONFIG RESETSTAT: {}", listed(&counts))),
+        );
     }
     sentences.extend(differences(state));
     sentences

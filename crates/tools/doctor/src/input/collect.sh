@@ -102,7 +102,9 @@ ask_node() {
   ask "$@" $settings || return 0
   case $table in *myself*) ;; *) return 0 ;; esac
   ask "$@" ACL LIST | sed 's/ #[0-9a-f]*//g'
-  ask "$@" INFO commandstats | grep -e '^cmdstat_flush' -e '^cmdstat_cluster.failover'
+  # The line of INFO is always there, so a missing line of CONFIG RESETSTAT means that it has not run.
+  ask "$@" INFO commandstats |
+    grep -e '^cmdstat_flush' -e '^cmdstat_cluster.failover' -e '^cmdstat_config.resetstat' -e '^cmdstat_info:'
   case $table in *,fail* | *disconnected*) ask "$@" CLUSTER SHARDS | tr -d '\r' | awk "$list_offsets" ;; esac
   case $info in *master_link_status:up*) return 0 ;; esac
   ask "$@" EVAL_RO "$count_keys" 0

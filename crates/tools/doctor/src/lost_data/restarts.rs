@@ -6,7 +6,7 @@
 use rcsim_protocol::phrases::counted;
 use rcsim_scenario::Span;
 
-use super::history::{Origin, PING_BYTES, branch_offset, former_id, origin};
+use super::history::{Origin, PING_BYTES, Statistics, branch_offset, former_id, origin, statistics};
 use super::stopped_nodes::StoppedNodes;
 use super::{Finding, Place, Verdict};
 use crate::cluster_state::ClusterState;
@@ -22,9 +22,10 @@ pub(super) fn findings(state: &ClusterState, stopped: &StoppedNodes<'_>) -> Vec<
     let of_master = |master: usize| {
         let info = state.info(master)?;
         let finding = match origin(info) {
-            Origin::Founder => None,
+            Origin::Founder => Restart { state, master, info, is_proven: false }.beside_older_replica(),
             Origin::Promoted => after_promotion(state, master, info, stopped),
-            Origin::Restarted => Restart { state, master, info }.finding(),
+            Origin::Restarted => Restart { state, master, info, is_proven: true }.finding(),
+            Origin::Unknown => Restart { state, master, info, is_proven: false }.finding(),
         };
         Some(Finding { master: Some(master), ..finding? })
     };
@@ -32,6 +33,7 @@ pub(super) fn findings(state: &ClusterState, stopped: &StoppedNodes<'_>) -> Vec<
 }
 
 /// The old master's offset is gone once it has returned. If it was not ahead, it needed no full copy, unless it restarted.
+/// The counters do not say which node synced, or when, and CLUSTER RESET also makes a master of a replica.
 fn after_promotion(
     state: &ClusterState,
     master: usize,
@@ -45,22 +47,25 @@ fn after_promotion(
     let name = state.name(master);
     let evidence = if info.number("sync_full") > Some(0) {
         format!(
-            "{name} has replaced a master, and a node has copied it in full. Writes that only that node had are gone"
+            "{name} was a replica, and a node has copied it in full. If that was its former master, any writes that only \
+             that node had are gone"
         )
     } else if info.number("sync_partial_ok") == Some(0) {
-        format!("{name} has replaced a master, and no node shows how far that master had come")
+        format!("{name} was a replica, and the input does not show how far its master had come")
     } else {
         return None;
     };
     Some(Finding::new(Verdict::CannotTell, evidence))
 }
 
-/// A master that has started from its files.
+/// A master that has started from its files, or may have.
 #[derive(Clone, Copy)]
 struct Restart<'a> {
     state: &'a ClusterState,
     master: usize,
     info: &'a ServerInfo,
+    /// Otherwise the master may also be a new node or a former replica.
+    is_proven: bool,
 }
 
 impl<'a> Restart<'a> {
@@ -77,12 +82,24 @@ impl<'a> Restart<'a> {
         Some(Finding { copies, ..found })
     }
 
-    /// The beginning of a sentence about the restart.
+    /// A MEET is no proof that a node is new, because operators also send one after a restart.
+    fn beside_older_replica(self) -> Option<Finding> {
+        let &(replica, _) = self.witnesses().first()?;
+        let evidence = format!(
+            "{}, after its replica {}. The input does not show whether it is a new node, or has restarted",
+            self.event(),
+            self.state.name(replica)
+        );
+        Some(Finding::new(Verdict::CannotTell, evidence))
+    }
+
+    /// The beginning of a sentence about the start.
     fn event(self) -> String {
         let name = self.state.name(self.master);
+        let started = if self.is_proven { "restarted as a master" } else { "started" };
         match self.info.number("uptime_in_seconds") {
-            Some(seconds) => format!("{name} restarted as a master {} ago", age(seconds)),
-            None => format!("{name} has restarted as a master"),
+            Some(seconds) => format!("{name} {started} {} ago", age(seconds)),
+            None => format!("{name} has {started}"),
         }
     }
 
@@ -102,6 +119,10 @@ impl<'a> Restart<'a> {
 
     /// The snapshot has the replication ID of another shard.
     fn foreign_snapshot(self) -> Option<Finding> {
+        // A replica of that shard has its ID too, and keeps it through CLUSTER RESET.
+        if !self.is_proven {
+            return None;
+        }
         let id = former_id(self.info)?;
         let has_written_it = |other: &usize| {
             let Some(info) = self.state.info(*other) else { return false };
@@ -131,6 +152,10 @@ impl<'a> Restart<'a> {
         let has_continued =
             |info: &ServerInfo| former_id(info).is_some() && former_id(info) == former_id(self.info);
         let Some(&(replica, info)) = linked.iter().find(|(_, info)| !has_continued(info)) else {
+            // Nothing points to a loss then, and the unknown origin is reported as missing evidence.
+            if !self.is_proven {
+                return None;
+            }
             let name = |replica: usize| self.state.name(replica);
             return Some(match linked.first() {
                 Some((replica, _)) => Finding::new(
@@ -152,16 +177,17 @@ impl<'a> Restart<'a> {
             "{}{}, and its replica {}, which has run for {}, dropped its data for a full copy. {sign}",
             self.event(),
             match self.loaded_keys() {
-                keys if branch_offset(self.info).is_some() =>
+                keys if self.is_proven && branch_offset(self.info).is_some() =>
                     format!(" with {}", counted(keys as usize, "key")),
                 _ => String::new(),
             },
             self.state.name(replica),
             age(info.number("uptime_in_seconds").unwrap_or(0)),
         );
+        let has = if self.is_proven { "has" } else { "may have" };
         Some(Finding {
             cause: Some(format!(
-                "{} has restarted, and its replica has copied its older data",
+                "{} {has} restarted, and its replica {has} copied its older data",
                 self.state.name(self.master)
             )),
             is_rollback: true,
@@ -182,13 +208,15 @@ impl<'a> Restart<'a> {
             );
         }
         // If it has seen one change for each key of the snapshot, only PINGs are likely to have put it ahead.
-        let is_accounted_for = surplus == Some(self.loaded_keys()) && replica.number("rdb_saves") == Some(0);
+        let is_accounted_for = surplus == Some(self.loaded_keys()) && !may_have_saved(replica);
         let is_refused =
             self.info.number("sync_partial_err") > Some(0) && self.info.number("sync_partial_ok") == Some(0);
         if is_from_snapshot && is_refused && !is_accounted_for {
             return (
                 Verdict::Possibly,
-                "It was ahead of the snapshot, so it had later writes unless the shard was idle".to_owned(),
+                // The counters also include replicas that are new or come from another master.
+                "It was probably ahead of the snapshot, which means later writes unless the shard was idle"
+                    .to_owned(),
             );
         }
         (Verdict::CannotTell, "Nothing shows whether it had more".to_owned())
@@ -197,18 +225,35 @@ impl<'a> Restart<'a> {
     /// The number of changes that a replica has counted beyond its master's. Both count from their start or last save,
     /// and a master also counts the commands that it replays from an AOF, but not the keys that it expires or evicts.
     fn surplus_of_changes(self, replica: &ServerInfo) -> Option<u64> {
-        if self.info.number("rdb_saves") > Some(0) {
+        if may_have_saved(self.info) {
             return None;
         }
-        let later_bytes = replica.offset?.saturating_sub(self.info.number("master_repl_offset")?);
+        let offset = self.info.number("master_repl_offset")?;
+        let later_bytes = replica.offset?.saturating_sub(offset);
         let counters = ["expired_keys", "expired_subkeys", "expired_fields", "evicted_keys"];
-        let uncounted =
-            counters.iter().filter_map(|name| self.info.number(name)).fold(0, u64::saturating_add);
+        let uncounted = match statistics(self.info) {
+            // Without the counters, all that the master has sent may have been such deletions.
+            Statistics::SinceReset => {
+                offset.saturating_sub(branch_offset(self.info).unwrap_or(0)) / CHANGE_BYTES
+            }
+            Statistics::SinceStart | Statistics::Unknown => {
+                counters.iter().filter_map(|name| self.info.number(name)).fold(0, u64::saturating_add)
+            }
+        };
         let own = self.info.number("rdb_changes_since_last_save")?.saturating_add(uncounted);
         // The replica may have been asked later than the master, and have received further writes or a PING.
         let later = later_bytes.saturating_sub(PING_BYTES) / CHANGE_BYTES;
         Some(replica.number("rdb_changes_since_last_save")?.saturating_sub(own.saturating_add(later)))
     }
+}
+
+/// CONFIG RESETSTAT clears `rdb_saves`, and the save of FLUSHALL is not among them. Until a node saves, the time of its
+/// last save is that of its start.
+fn may_have_saved(info: &ServerInfo) -> bool {
+    let saved_ms =
+        info.number("rdb_last_save_time").and_then(|it| i64::try_from(it).ok()?.checked_mul(1_000));
+    let is_later = |(saved_ms, started_ms): (i64, i64)| saved_ms > started_ms.saturating_add(OLDER_MS);
+    info.number("rdb_saves") != Some(0) || saved_ms.zip(info.started_ms()).is_some_and(is_later)
 }
 
 fn age(seconds: u64) -> String {

@@ -83,9 +83,9 @@ fn possible_successors(state: &ClusterState, old: usize, serving: &[usize]) -> V
         };
         let has_run_since = info.started_ms().zip(heard_ms).is_some_and(|(started, heard)| started < heard);
         match origin(info) {
-            Origin::Founder => false,
             Origin::Promoted => true,
-            Origin::Restarted => !has_run_since,
+            Origin::Unknown if branch_offset(info).is_some() => true,
+            Origin::Founder | Origin::Restarted | Origin::Unknown => !has_run_since,
         }
     };
     let is_newer = |master: usize| state.nodes[master].epoch > state.nodes[old].epoch;
@@ -125,20 +125,23 @@ fn missing_master(state: &ClusterState, master: usize) -> Finding {
 
 /// A replica is never ahead of its master, unless the master has gone back to its files since the replica stopped.
 fn stopped_replica(state: &ClusterState, replica: usize, master: usize) -> Option<Finding> {
-    let info = state.info(master).filter(|info| origin(info) == Origin::Restarted)?;
+    let info = state.info(master).filter(|info| origin(info) != Origin::Promoted)?;
+    let has_restarted = origin(info) == Origin::Restarted;
     let report = state.last_report(replica);
-    let has_outlived_restart = info
-        .started_ms()
-        .zip(report.heard_ms)
-        .is_some_and(|(started_ms, heard_ms)| heard_ms > started_ms.saturating_add(SAME_TIME_MS));
-    let is_ahead = report.offset > info.number("master_repl_offset");
-    if has_outlived_restart && !is_ahead {
+    // The times and the offsets need no counter. Without the times, only a known restart is a reason to go on.
+    let times = info.started_ms().zip(report.heard_ms);
+    let has_stopped_before = times
+        .map_or(has_restarted, |(started_ms, heard_ms)| heard_ms <= started_ms.saturating_add(SAME_TIME_MS));
+    let offsets = report.offset.zip(info.number("master_repl_offset"));
+    let is_ahead = offsets.is_some_and(|(reported, reached)| reported > reached);
+    if !has_stopped_before && !is_ahead {
         return None;
     }
     let name = state.name(replica);
     let of_master = state.name(master);
+    let has = if has_restarted { "has" } else { "may have" };
     let event = format!(
-        "{of_master} has restarted from its files, and its stopped replica {name} has not copied them"
+        "{of_master} {has} restarted from its files, and its stopped replica {name} has not copied them"
     );
     let Some((reported, saved)) = report.offset.zip(branch_offset(info)) else {
         let lack = match report.offset {
@@ -147,8 +150,9 @@ fn stopped_replica(state: &ClusterState, replica: usize, master: usize) -> Optio
         };
         return Some(Finding::new(Verdict::CannotTell, format!("{event}; {lack}")));
     };
-    let evidence =
-        format!("{event}. The snapshot ends at offset {saved}, and {name} last reported {reported}");
+    let evidence = format!(
+        "{event}. The master's former replication ID ends at offset {saved}, and {name} last reported {reported}"
+    );
     // The report is only a lower bound, and the replica's files are the one place where later writes may still be.
     if gap(reported, saved) == Gap::None {
         return Some(Finding::new(
@@ -157,7 +161,7 @@ fn stopped_replica(state: &ClusterState, replica: usize, master: usize) -> Optio
         ));
     }
     Some(Finding {
-        cause: Some(format!("{of_master} has restarted from an old snapshot")),
+        cause: Some(format!("{of_master} {has} restarted from an old snapshot")),
         master: Some(master),
         ..Finding::new(verdict_of(gap(reported, saved)), evidence)
     })

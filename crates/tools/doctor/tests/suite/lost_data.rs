@@ -1,6 +1,6 @@
 //! Whether data were lost, and which node may still have them.
 //!
-//! The files in `tests/data` are the output of real servers, collected by the script of release 0.6 and cut down.
+//! The files in `tests/data` are the output of real servers, as the collect script printed it, and cut down.
 
 use rcsim_doctor::{ClusterState, Input, ShownRepairs, report, to_json};
 use serde_json::json;
@@ -13,17 +13,19 @@ const FOUNDER: &str = "server_time_usec:1700000000000000\nmaster_replid:aa\nmast
     master_repl_offset:5000\nslave_repl_offset:5000\nrdb_changes_since_last_save:1500\nrdb_last_load_keys_loaded:0\n\
     rdb_saves:0\ncluster_stats_messages_received:9\ncluster_stats_messages_meet_sent:1\nrcsim_filled_slots:900\n\
     rcsim_empty_slots:\n";
-const PROMOTED: &str = "master_replid2:bb\nsecond_repl_offset:4001\ntotal_net_repl_input_bytes:4259\n";
-const RESTARTED: &str = "uptime_in_seconds:20\ncluster_stats_messages_meet_sent:0\nsync_full:1\nsync_partial_ok:0\n\
+pub(crate) const PROMOTED: &str =
+    "master_replid2:bb\nsecond_repl_offset:4001\ntotal_net_repl_input_bytes:4259\n";
+pub(crate) const RESTARTED: &str = "uptime_in_seconds:20\ncluster_stats_messages_meet_sent:0\nsync_full:1\nsync_partial_ok:0\n\
     sync_partial_err:1\n";
-const FROM_SNAPSHOT: &str = "aof_enabled:0\nmaster_replid2:bb\nsecond_repl_offset:4001\nrdb_last_load_keys_loaded:1000\n\
+pub(crate) const FROM_SNAPSHOT: &str = "aof_enabled:0\nmaster_replid2:bb\nsecond_repl_offset:4001\nrdb_last_load_keys_loaded:1000\n\
     rdb_changes_since_last_save:0\n";
 const REFUSED: &str = "!Could not connect to Redis at 10.0.0.1:6379: Connection refused";
 /// Node 4 has replaced node 1. Doctor calls them n1 and n6.
-const REPLACED: [&str; 6] = ["1 master,fail -", WHOLE[1], WHOLE[2], "4 master - 0-5460", WHOLE[4], WHOLE[5]];
+pub(crate) const REPLACED: [&str; 6] =
+    ["1 master,fail -", WHOLE[1], WHOLE[2], "4 master - 0-5460", WHOLE[4], WHOLE[5]];
 
 /// The collected output of six nodes. The first value of a field counts, and node 0 stands for all.
-fn output(rows: &[&str], changes: &[(u8, &str)]) -> String {
+pub(crate) fn output(rows: &[&str], changes: &[(u8, &str)]) -> String {
     let of_node = |me: u8| {
         let own = changes.iter().filter(|(node, _)| [0, me].contains(node)).map(|(_, change)| *change);
         let fields = match rows[usize::from(me) - 1].contains(",fail") {
@@ -36,12 +38,12 @@ fn output(rows: &[&str], changes: &[(u8, &str)]) -> String {
 }
 
 /// The script's line for CLUSTER SHARDS, with these offsets in the first shard.
-fn offsets(nodes: &[(u8, u64)]) -> String {
+pub(crate) fn offsets(nodes: &[(u8, u64)]) -> String {
     let pairs = nodes.iter().map(|(node, offset)| format!("{}={offset},", &id(*node)[..16]));
     format!("rcsim_offsets:;{}\n", pairs.collect::<String>())
 }
 
-fn failover(last_offset: u64, successor: &str) -> String {
+pub(crate) fn failover(last_offset: u64, successor: &str) -> String {
     answer(&output(
         &REPLACED,
         &[(4, successor), (4, PROMOTED), (0, &offsets(&[(1, last_offset), (4, 5000)]))],
@@ -64,15 +66,15 @@ fn a_stale_successor_is_a_loss_and_the_old_master_is_copied_before_it_starts() {
         [include_str!("../data/stale-successor.txt"), include_str!("../data/stale-successor.shards.txt")];
     let parts = [
         "down? no why",
-        "lost? yes: n-9a7e last reported offset 30795, and n-de25 took over at 15326",
-        "The files of n-9a7e may still have",
-        "1. Copy the data files of n-9a7e",
+        "lost? yes: n-a29b last reported offset 33952, and n-a804 took over at 16918",
+        "The files of n-a29b may still have",
+        "1. Copy the data files of n-a29b",
         "2. DANGER",
-        "Start n-9a7e",
+        "Start n-a29b",
     ];
     assert_says(&real(&texts), &parts, &["no key is lost", "has an error", "refused the connection"]);
     let object = to_json(&named(&texts), ShownRepairs::All).0;
-    assert_eq!(object["clusters"][0]["loss"], json!({ "answer": "yes", "copies": ["n-9a7e"] }));
+    assert_eq!(object["clusters"][0]["loss"], json!({ "answer": "yes", "copies": ["n-a29b"] }));
 }
 
 #[test]
@@ -85,8 +87,8 @@ fn a_stopped_replica_is_copied_before_it_follows_a_master_that_has_restarted() {
 #[test]
 fn a_rolled_back_master_is_a_loss() {
     let parts = [
-        "lost? yes: n-68e4 restarted as a master 8 s ago with 506 keys",
-        "n-0df4, which has run for 42 s",
+        "lost? yes: n-1893 restarted as a master 9 s ago with 508 keys",
+        "n-fb44, which has run for 19 s",
         "backup",
     ];
     assert_says(
@@ -115,8 +117,8 @@ fn slots_that_moved_without_their_keys_point_to_the_old_owner() {
 #[test]
 fn a_foreign_snapshot_is_a_loss_and_moving_its_keys_is_a_danger() {
     let parts = [
-        "why n-ceca has loaded the snapshot of another shard lost? yes",
-        "replication ID of n-01e1",
+        "why n-6c49 has loaded the snapshot of another shard lost? yes",
+        "replication ID of n-0f11",
         "repair 1: undo the migration DANGER",
         "brings back keys that clients have deleted",
     ];
@@ -221,7 +223,7 @@ fn a_restart_is_judged_by_what_the_replica_had() {
 #[test]
 fn a_master_that_is_merely_younger_than_its_replica_has_not_restarted() {
     let new = "uptime_in_seconds:20\nsync_full:1\nsync_partial_err:1\nrdb_changes_since_last_save:5\n";
-    assert_says(&answer(&output(&WHOLE, &[(1, new)])), &["lost? no sign of it"], &["restarted as"]);
+    assert_says(&answer(&output(&WHOLE, &[(1, new)])), &["lost? cannot tell"], &["restarted as"]);
     let elected = "cluster_stats_messages_auth-req_sent:5\nsync_full:0\nsync_partial_ok:1\n";
     let rolling = output(&WHOLE, &[(1, elected), (1, RESTARTED), (1, FROM_SNAPSHOT)]);
     assert_says(&answer(&rolling), &["lost? no sign of it"], &["restarted as"]);

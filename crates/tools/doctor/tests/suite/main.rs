@@ -1,6 +1,7 @@
 //! The answers of doctor for tables as people paste them.
 
 mod answers;
+mod counters;
 mod health;
 mod imported;
 mod lost_data;
