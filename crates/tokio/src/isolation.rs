@@ -1,4 +1,4 @@
-//! Keeps the real clock and the real network from the threads of a case.
+//! Keeps the real clock and the real network from the threads of a case, and the network from all threads that they start.
 
 #[cfg(all(
     feature = "isolation",
@@ -10,7 +10,7 @@
 #[expect(unsafe_code, reason = "it defines functions of libc")]
 mod hooks;
 
-use std::cell::{Cell, OnceCell};
+use std::cell::{Cell, RefCell};
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicU32, AtomicU64};
 use std::sync::{Arc, OnceLock};
@@ -21,8 +21,21 @@ use crate::trial::not_judged;
 
 thread_local! {
     /// It has no destructor, so even an allocator may reach it through the clock.
-    static IS_ISOLATED: Cell<bool> = const { Cell::new(false) };
-    static ISOLATION: OnceCell<Arc<Isolation>> = const { OnceCell::new() };
+    static ACCESS: Cell<Access> = const { Cell::new(Access::Machine) };
+    static ISOLATION: RefCell<Option<Arc<Isolation>>> = const { RefCell::new(None) };
+}
+
+/// What a thread sees of the machine.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Access {
+    /// The real clock and the real network.
+    Machine,
+    /// Only the real clock, for a thread that the user's code has started. Virtual time does not wait for such a thread,
+    /// and the kernel compares the deadlines of its waits with the real clock.
+    #[allow(dead_code, reason = "only the hooks notice a new thread, and not every build has them")]
+    Clock,
+    /// Neither of them.
+    Nothing,
 }
 
 /// What the threads of one case see in place of the machine.
@@ -41,7 +54,7 @@ pub(crate) struct Isolation {
 
 /// While it lives, the thread sees the machine. The driver of server binaries needs that.
 pub(crate) struct Suspension {
-    was_isolated: bool,
+    earlier: Access,
 }
 
 impl Isolation {
@@ -50,7 +63,7 @@ impl Isolation {
     }
 
     pub(crate) fn isolate_thread(self: &Arc<Isolation>) {
-        ISOLATION.with(|it| _ = it.set(Arc::clone(self)));
+        ISOLATION.set(Some(Arc::clone(self)));
         set_isolated(true);
     }
 
@@ -71,18 +84,18 @@ impl Isolation {
 
 impl Suspension {
     pub(crate) fn begin() -> Suspension {
-        Suspension { was_isolated: IS_ISOLATED.replace(false) }
+        Suspension { earlier: ACCESS.replace(Access::Machine) }
     }
 }
 
 impl Drop for Suspension {
     fn drop(&mut self) {
-        set_isolated(self.was_isolated);
+        ACCESS.set(self.earlier);
     }
 }
 
 pub(crate) fn set_isolated(is_isolated: bool) {
-    IS_ISOLATED.set(is_isolated);
+    ACCESS.set(if is_isolated { Access::Nothing } else { Access::Machine });
 }
 
 /// What a report has to admit if this build lacks the hooks, or the linker has passed them over.

@@ -1,7 +1,7 @@
 //! Runs one case on a fresh thread, and judges it.
 
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
-use std::sync::mpsc;
+use std::sync::{Arc, mpsc};
 use std::thread;
 use std::time::Duration;
 
@@ -55,11 +55,14 @@ impl Trial {
             crate::entropy::seed_thread(case.seed);
             panics.watch_thread();
             Context::enter(cluster.reporting_panics(false), watchdog.clone(), |context| {
+                let isolation = Arc::clone(&context.isolation);
                 let mut sim = Sim::new(context, &case, time_limit, panics.clone());
                 let summary = run_and_judge(&case, &mut sim, &panics, body)?;
                 restartable
                     .extend(sim.hosts().iter().filter(|it| it.can_restart()).map(|it| it.name.clone()));
                 drop(sim);
+                // A destructor may have waited for a thread.
+                isolation.check()?;
                 panics.check("a destructor").map(|()| summary)
             })
         };

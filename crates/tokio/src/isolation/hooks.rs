@@ -1,12 +1,14 @@
 //! Functions of libc for isolated threads. A definition in the executable takes precedence, so these serve all threads.
 
 use std::ffi::{CStr, c_char, c_int, c_void};
+use std::io::{Write, stderr};
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
-use libc::{addrinfo, clockid_t, sockaddr, socklen_t, timespec};
+use libc::{addrinfo, clockid_t, pthread_attr_t, pthread_t, sockaddr, socklen_t, timespec};
 
-use super::{IS_ISOLATED, ISOLATION, Isolation};
+use super::{ACCESS, Access, ISOLATION, Isolation};
 
 const SECOND_NS: i64 = 1_000_000_000;
 /// Code that reads the same time this often waits for the clock, and would hang unless further readings moved it.
@@ -74,6 +76,64 @@ unsafe extern "C" fn getaddrinfo(
     }
 }
 
+/// The function of a new thread. `pthread_exit` unwinds through it.
+type Routine = unsafe extern "C-unwind" fn(*mut c_void) -> *mut c_void;
+
+/// What a new thread takes over from the isolated thread that starts it.
+struct Inheritance {
+    isolation: Arc<Isolation>,
+    routine: Routine,
+    argument: *mut c_void,
+}
+
+/// Only here is it known which thread starts which, and so to which of the tests in the process a thread belongs.
+///
+/// # Safety
+/// As for pthread_create(3).
+#[unsafe(no_mangle)]
+unsafe extern "C" fn pthread_create(
+    thread: *mut pthread_t,
+    attributes: *const pthread_attr_t,
+    routine: Routine,
+    argument: *mut c_void,
+) -> c_int {
+    type Create = unsafe extern "C" fn(*mut pthread_t, *const pthread_attr_t, Routine, *mut c_void) -> c_int;
+    // SAFETY: the next definition is libc's, which has this signature.
+    let next = unsafe {
+        std::mem::transmute::<*mut c_void, Option<Create>>(libc::dlsym(
+            libc::RTLD_NEXT,
+            c"pthread_create".as_ptr(),
+        ))
+    };
+    let Some(create) = next else { return libc::ENOSYS };
+    let inherited = if ACCESS.get() == Access::Machine { None } else { with_isolation(Arc::clone) };
+    let Some(isolation) = inherited else {
+        // SAFETY: these are the caller's arguments.
+        return unsafe { create(thread, attributes, routine, argument) };
+    };
+    let inheritance = Box::into_raw(Box::new(Inheritance { isolation, routine, argument }));
+    // SAFETY: the box belongs to the new thread, and is freed here only if there is none.
+    unsafe {
+        let error = create(thread, attributes, run_without_network, inheritance.cast());
+        if error != 0 {
+            drop(Box::from_raw(inheritance));
+        }
+        error
+    }
+}
+
+/// # Safety
+/// `inheritance` must come from a `Box<Inheritance>` that nothing else uses.
+unsafe extern "C-unwind" fn run_without_network(inheritance: *mut c_void) -> *mut c_void {
+    // SAFETY: the caller vouches for the box.
+    let Inheritance { isolation, routine, argument } =
+        *unsafe { Box::from_raw(inheritance.cast::<Inheritance>()) };
+    ISOLATION.set(Some(isolation));
+    ACCESS.set(Access::Clock);
+    // SAFETY: the caller of `pthread_create` has given these two for each other.
+    unsafe { routine(argument) }
+}
+
 impl Isolation {
     /// In ns; `None` for the clocks of processor time.
     fn read(&self, clock: clockid_t, real_ns: &dyn Fn() -> i64) -> Option<i64> {
@@ -90,12 +150,29 @@ impl Isolation {
     }
 }
 
-fn if_isolated<T>(call: impl FnOnce(&Isolation) -> T) -> Option<T> {
-    IS_ISOLATED.get().then(|| ISOLATION.try_with(|it| Some(call(it.get()?))).ok()?)?
+fn if_isolated<T>(call: impl FnOnce(&Arc<Isolation>) -> T) -> Option<T> {
+    if ACCESS.get() == Access::Nothing { with_isolation(call) } else { None }
+}
+
+fn with_isolation<T>(call: impl FnOnce(&Arc<Isolation>) -> T) -> Option<T> {
+    ISOLATION.try_with(|it| it.try_borrow().ok()?.as_ref().map(call)).ok()?
 }
 
 fn refuses(target: impl FnOnce() -> String) -> bool {
-    if_isolated(|it| _ = it.refused.get_or_init(target)).is_some()
+    let access = ACCESS.get();
+    if access == Access::Machine {
+        return false;
+    }
+    let target = target();
+    let is_first = with_isolation(|it| it.refused.set(target.clone()).is_ok()).unwrap_or(true);
+    // Such a thread can outlive its case, which then cannot fail. The test harness would swallow an `eprintln!`.
+    if access == Access::Clock && is_first {
+        let line = format!(
+            "rcsim: a thread that a simulation has started tried to reach {target} on the real network, which rcsim refused\n"
+        );
+        _ = stderr().write_all(line.as_bytes());
+    }
+    true
 }
 
 /// Reads a `sockaddr_in` or a `sockaddr_in6`.

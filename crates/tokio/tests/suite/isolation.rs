@@ -1,9 +1,11 @@
 //! Hosts see neither the real clock nor the real network.
 
 #![cfg(all(target_os = "linux", target_env = "gnu", target_pointer_width = "64"))]
-#![expect(clippy::disallowed_types, reason = "users' code has them")]
+#![expect(clippy::disallowed_types, clippy::disallowed_methods, reason = "users' code has them")]
 
 use std::net::{TcpListener, TcpStream};
+use std::sync::mpsc;
+use std::thread;
 use std::time::{Instant, UNIX_EPOCH};
 
 use rcsim_tokio::Result;
@@ -54,6 +56,91 @@ fn no_real_connection_leaves_a_host_even_if_the_error_is_ignored() -> Result {
     }
     assert!(listener.accept().is_err());
     TcpStream::connect(("localhost", address.port()))?;
+    Ok(())
+}
+
+/// Calls `work` on a new thread, and waits for it.
+fn on_thread<T: Send>(work: impl FnOnce() -> T + Send) -> T {
+    thread::scope(|scope| scope.spawn(work).join().expect("it does not panic"))
+}
+
+#[test]
+fn no_real_connection_leaves_a_thread_that_descends_from_a_host() -> Result {
+    let listener = TcpListener::bind("127.0.0.1:0")?;
+    let address = listener.local_addr()?;
+    listener.set_nonblocking(true)?;
+    let connect = move || drop(TcpStream::connect(address));
+    for way in 0..4 {
+        let host = move || async move {
+            match way {
+                0 => _ = thread::spawn(connect).join(),
+                1 => on_thread(|| on_thread(connect)),
+                2 => spawn_blocking(move || on_thread(connect)).await?,
+                _ => on_thread(|| drop(TcpStream::connect(("localhost", address.port())))),
+            }
+            Ok(())
+        };
+        let result = calm().check(|sim| sim.block_on("app", host()));
+        assert!(listener.accept().is_err(), "way {way} has reached the listener");
+        assert_fails(result, &["not judged", "on the real network"]);
+    }
+    let from_closure = calm().check(|sim| {
+        on_thread(connect);
+        sim.block_on("app", async { Ok(()) })
+    });
+    assert_fails(from_closure, &["not judged", &address.to_string()]);
+    Ok(())
+}
+
+#[test]
+fn a_thread_that_outlives_its_test_is_still_refused_and_says_so() -> Result {
+    if crate::role().is_none() {
+        let (passed, output) = crate::run_self("user");
+        assert!(
+            passed && output.contains("a thread that a simulation has started tried to reach"),
+            "{output}"
+        );
+        return Ok(());
+    }
+    let listener = TcpListener::bind("127.0.0.1:0")?;
+    let address = listener.local_addr()?;
+    let mut threads = Vec::new();
+    calm().check(|sim| {
+        threads.push(sim.block_on("app", async move {
+            let (release, wait) = mpsc::channel::<()>();
+            let connects = thread::spawn(move || wait.recv().is_err() && TcpStream::connect(address).is_ok());
+            Ok((release, connects))
+        })?);
+        Ok(())
+    })?;
+    assert!(!threads.is_empty());
+    for (release, connects) in threads {
+        drop(release);
+        assert!(!connects.join().expect("it does not panic"));
+    }
+    Ok(())
+}
+
+#[test]
+fn other_tests_and_their_threads_keep_the_network_while_a_host_has_a_thread() -> Result {
+    let listener = TcpListener::bind("127.0.0.1:0")?;
+    let address = listener.local_addr()?;
+    let (ask, questions) = mpsc::channel::<mpsc::Sender<bool>>();
+    let other_test = thread::spawn(move || {
+        for reply in questions {
+            _ = reply
+                .send(TcpStream::connect(address).and(on_thread(|| TcpStream::connect(address))).is_ok());
+        }
+    });
+    calm().check(move |sim| {
+        let ask = ask.clone();
+        sim.block_on("app", async move {
+            let (reply, answer) = mpsc::channel();
+            assert!(on_thread(move || ask.send(reply).is_ok() && answer.recv() == Ok(true)));
+            Ok(())
+        })
+    })?;
+    other_test.join().expect("it does not panic");
     Ok(())
 }
 
