@@ -3,7 +3,7 @@
 
 import { addButton, add, byId, clock, lasting } from "lab/dom.js";
 import { notify, report } from "lab/notice.js";
-import { idleActs, timeOfAct, timeoutOf, versionOf, whyIdle, wordsOf } from "lab/plan.js";
+import { changeSetting, idleActs, timeOfAct, timeoutOf, versionOf, whyIdle, wordsOf } from "lab/plan.js";
 import { isRecorded } from "lab/recorded-page.js";
 
 /** @typedef {import("./types.js").Entry} Entry */
@@ -95,12 +95,7 @@ export class Changes {
    * @param {Refuse} refuse
    */
   set(name, value, refuse) {
-    const change = (/** @type {Plan} */ plan) => {
-      plan.settings = { ...plan.settings, [name]: value };
-      if (!value) delete plan.settings[name];
-      if (name === "cluster-node-timeout") plan.timeout = null;
-    };
-    return this.change(change, () => this.screen.show(false), refuse);
+    return this.change((plan) => changeSetting(plan, name, value), () => this.screen.show(false), refuse);
   }
 
   /**

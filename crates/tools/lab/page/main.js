@@ -9,8 +9,8 @@ import { Course } from "lab/course.js";
 import { drawDiagnosis, offerDoctor } from "lab/doctor.js";
 import { byId } from "lab/dom.js";
 import { ask } from "lab/engine.js";
+import { ExercisePanel } from "lab/exercise-panel.js";
 import { useGlossary } from "lab/glossary.js";
-import { drawExercise } from "lab/goals.js";
 import { gravestHarm } from "lab/harms.js";
 import { listenForKeySearch } from "lab/key-search.js";
 import { Lecture } from "lab/lecture.js";
@@ -60,7 +60,7 @@ const screen = new Screen(
       changes.draw();
       course.draw();
       byId("message-card").hidePopover();
-      if (!isRecorded()) drawExercise(changes);
+      if (!isRecorded()) exercisePanel.draw();
       drawDiagnosis(screen);
       drawCommand(branches.now.plan);
     },
@@ -74,6 +74,7 @@ const screen = new Screen(
   },
 );
 const changes = new Changes(screen);
+const exercisePanel = new ExercisePanel(changes);
 const questions = new Questions(screen);
 const course = new Course(screen);
 const lecture = new Lecture(screen);

@@ -33,6 +33,7 @@ export function report(error) {
  * @param {HTMLElement} field
  * @param {Element} row the message becomes its last line
  * @param {unknown} error
+ * @returns {() => void} removes the message earlier
  */
 export function reportAtField(field, row, error) {
   const text = messageOf(error);
@@ -48,6 +49,7 @@ export function reportAtField(field, row, error) {
     field.removeAttribute("aria-describedby");
   };
   row.addEventListener("input", clear, { once: true });
+  return clear;
 }
 
 /** @param {unknown} error */

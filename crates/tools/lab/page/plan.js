@@ -50,6 +50,18 @@ export function answerOf({ from, scenario, seed, acts, timeout, version, size, s
 }
 
 /**
+ * Changes a setting of all nodes.
+ * @param {Plan} plan
+ * @param {string} name
+ * @param {string} value empty for that of the scenario
+ */
+export function changeSetting(plan, name, value) {
+  plan.settings = { ...plan.settings, [name]: value };
+  if (!value) delete plan.settings[name];
+  if (name === "cluster-node-timeout") plan.timeout = null;
+}
+
+/**
  * Whether the reader has changed the scenario.
  * @param {Plan} plan
  */

@@ -83,6 +83,87 @@ test("two dropped messages solve an exercise, and the link, the saved answer and
   await Promise.all([page.close(), other.close()]);
 });
 
+/** Holds back the engine's runs, until the returned function is called. The lab as one file has no such requests. @param {Page} page */
+async function holdRuns(page) {
+  let release = () => {};
+  const released = new Promise((done) => (release = () => done(undefined)));
+  await page.route((url) => url.protocol === "http:", async (route) => {
+    if (route.request().postData()?.includes('"ask":"run"')) await released;
+    await route.continue();
+  });
+  return release;
+}
+
+test("a value that is saved without Enter is in the file, and no old judgement stands beside it", async () => {
+  const from = "exercises/1-choose-a-timeout";
+  const { page, errors } = await open({ from });
+  const field = page.getByLabel("cluster-node-timeout");
+  const graded = async () => rcsim(["grade", from, "a.json"], { "a.json": await saved(page) }).stdout;
+  const judgements = async () => (await page.locator("#grade, .goals b, #verdict").filter({ visible: true }).allInnerTexts()).join().match(/[✓✗]/g) ?? [];
+  await field.fill("1s");
+  await field.press("Enter");
+  await page.locator("#exercise-panel").getByText("✗ Not solved").waitFor();
+  await field.fill("4s");
+  const release = await holdRuns(page);
+  assert.match(await graded(), /^a.json: solved on/);
+  release();
+  await page.getByText("✓ Solved").waitFor();
+
+  await field.fill("abc");
+  assert.deepEqual(await judgements(), []);
+  // The error appears while the button is pressed, and moves it.
+  await page.getByRole("button", { name: "Save my answer" }).hover({ position: { x: 5, y: 2 } });
+  await page.mouse.down();
+  await page.locator(".setting").getByRole("alert").waitFor();
+  const [download] = await Promise.all([page.waitForEvent("download"), page.mouse.up()]);
+  assert.deepEqual(JSON.parse(readFileSync(await download.path(), "utf8")).settings, { "cluster-node-timeout": "abc" });
+  assert.deepEqual(await judgements(), []);
+
+  await field.fill("4s");
+  await page.getByText("✓ Solved").waitFor();
+  await field.fill("abc");
+  await field.press("Enter");
+  await page.getByText("correct the marked value").waitFor();
+  await page.locator("#undo").click();
+  await page.locator("#exercise-panel").getByText("✗ Not solved").waitFor();
+  assert.deepEqual([await field.inputValue(), await page.locator(".mistake").count()], ["1s", 0]);
+  assert.deepEqual(errors, []);
+  await page.close();
+});
+
+test("a new result leaves the typed text, the focus and the hint alone", async () => {
+  const settings = ["cluster-node-timeout", "min-replicas-to-write", "cluster-require-full-coverage"];
+  const scenario = { name: "fields", until: "6s", timeline: [{ at: "1s", crash: "n1" }], expect: [{ event: "promoted" }], exercise: { settings, seeds: 2, hint: "Be quick." } };
+  const { page } = await open({ scenario });
+  const focused = () => page.evaluate(() => document.activeElement?.id || document.activeElement?.textContent);
+  await page.getByText("✗ Not solved").waitFor();
+  await page.getByText("Hint", { exact: true }).click();
+  const release = await holdRuns(page);
+  await changed(page, async () => {
+    await page.getByLabel(settings[0]).fill("1s");
+    await page.keyboard.press("Tab");
+    await page.keyboard.press("Tab");
+    await page.keyboard.type("n");
+    release();
+  });
+  await page.keyboard.type("o");
+  assert.deepEqual([await page.getByLabel(settings[2]).inputValue(), await focused()], ["no", `setting-${settings[2]}`]);
+  await page.keyboard.press("Tab");
+  await page.getByText("✓ Solved").waitFor();
+  assert.equal(await focused(), "Save my answer");
+  await changed(page, () => page.getByRole("button", { name: /^Seed 2/ }).press("Enter"));
+  assert.deepEqual([await focused(), await page.getByText("Be quick.").isVisible()], ["2✓", true]);
+
+  // The refusal of one value must not take back the next one.
+  await page.getByLabel(settings[1]).fill("abc");
+  await page.getByLabel(settings[0]).fill("900ms");
+  await changed(page, () => page.keyboard.press("Enter"));
+  await page.getByLabel(settings[1]).fill("");
+  await page.getByText("✓ Solved").waitFor();
+  assert.deepEqual(JSON.parse(await saved(page)).settings, { [settings[0]]: "900ms", [settings[2]]: "no" });
+  await page.close();
+});
+
 test("a reopened draft keeps its action as the learner's, in the lab as in grade", async () => {
   const from = "exercises/3-stop-a-failover";
   const { page, errors } = await open({ scenario: ISOLATED });
