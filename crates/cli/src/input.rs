@@ -15,6 +15,7 @@ pub(crate) mod compose;
 pub(crate) mod input_line;
 pub(crate) mod program_inputs;
 pub(crate) mod programs;
+pub(crate) mod secrets;
 pub(crate) mod servers;
 pub(crate) mod source;
 pub(crate) mod stored_command;

@@ -22,7 +22,7 @@ use crate::commands::{
 };
 use crate::exit::{CommandError, Exit};
 use crate::input::arguments::{Arguments, CliCommand};
-use crate::input::{arguments, compose, unused_options};
+use crate::input::{arguments, compose, secrets, unused_options};
 use crate::output::failure;
 use crate::output::terminal::Terminal;
 
@@ -51,6 +51,10 @@ fn main() -> ExitCode {
 
 /// Calls the module of the command that the user has typed.
 fn start(arguments: &Arguments, terminal: &Terminal) -> Result<Exit, CommandError> {
+    // The words after the `--` of `rcsim cli` are for a simulated redis-cli, whose replies have to stay as they are.
+    if !matches!(arguments.command, Some(CliCommand::Cli(_))) {
+        secrets::hide_typed_passwords()?;
+    }
     match &arguments.command {
         None => first_run::first_run(terminal),
         Some(CliCommand::Run(run)) => run::run(run, terminal),

@@ -15,7 +15,6 @@ use crate::commands::shrink::progress_notes;
 use crate::exit::{CommandError, Exit};
 use crate::input::arguments::{AblateArguments, AblateFormat};
 use crate::input::source;
-use crate::output::destination::Destination;
 use crate::output::progress::Spinner;
 use crate::output::terminal::Terminal;
 use crate::stopwatch::Stopwatch;
@@ -164,10 +163,10 @@ fn explain(
     terminal: &Terminal,
 ) -> Result<Exit, CommandError> {
     let go_on = || !control.interrupted.load(Ordering::Relaxed);
+    let out = arguments.out.open()?;
     for about in rules.iter().map(Rule::describe) {
         terminal.result(&format!("{}\n{}\nWithout it: {}\n\n", about.name, about.keeps, about.without))?;
     }
-    let out = arguments.out.as_deref().map(Destination::for_scenario).transpose()?;
     let pulse = Spinner::new("searching for a seed in which something breaks", terminal);
     let known = given.is_none() && proofs::proofs_of(rules).next().is_some();
     let mut trials = given.map_or_else(|| places(rules, terminal), |trial| Ok(vec![trial]))?;
@@ -203,7 +202,7 @@ fn explain(
         format!("The scenario \"{}\" with seed {} was shrunk to {}.", trial.name, broken.seed, shrunk.after);
     let story = story::tell(rules, &shrunk);
     drop(pulse);
-    let written = out.map_or(Ok(()), |out| out.write(&scenario));
+    let written = out.map_or(Ok(()), |out| out.write_scenario(&scenario));
     terminal.result(&format!("{place}\n\n{story}\n{scenario}"))?;
     written?;
     if shrunk.stop == ShrinkStop::Interrupted {

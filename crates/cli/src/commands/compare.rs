@@ -18,7 +18,7 @@ use crate::input::arguments::{
 use crate::input::servers::OpenBinaries;
 use crate::input::{program_inputs, programs, source};
 use crate::interrupt;
-use crate::output::destination::Destination;
+use crate::output::destination::{Destination, OutputKind};
 use crate::output::progress::Spinner;
 use crate::output::terminal::Terminal;
 use crate::output::{reproduction, used_files};
@@ -33,7 +33,7 @@ pub(crate) fn compare(arguments: &CompareArguments, terminal: &Terminal) -> Resu
     let comparison = Comparison { seeds: seeds.map_err(|error| because(&error))?, ..whole.clone() };
     arguments.out.iter().try_for_each(|path| used_files::protect(path, "the file of results"))?;
     warn_of_unfit_values(arguments, &whole, terminal);
-    let page = arguments.html.as_deref().map(Destination::open).transpose()?;
+    let page = Destination::open_if_named(arguments.html.as_deref(), OutputKind::Page)?;
     let (mut file, mut done) = match &arguments.out {
         None => (None, Compared::new()),
         Some(path) => {

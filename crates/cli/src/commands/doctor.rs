@@ -8,7 +8,6 @@ use rcsim_report::Interest;
 use crate::exit::{CommandError, Exit};
 use crate::input::arguments::{DoctorArguments, NodesArguments, TableFormat};
 use crate::input::source;
-use crate::output::destination::Destination;
 use crate::output::terminal::Terminal;
 
 /// The most nodes that a scenario can start from their own files.
@@ -48,6 +47,7 @@ pub(crate) fn doctor(arguments: &DoctorArguments, terminal: &Terminal) -> Result
 
 /// Writes a scenario that begins in this state.
 pub(crate) fn import(arguments: &NodesArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
+    let out = arguments.out.open()?;
     let clusters = clusters(&arguments.files)?;
     let [cluster] = &clusters[..] else {
         return Err(CommandError::Message(format!(
@@ -63,9 +63,9 @@ pub(crate) fn import(arguments: &NodesArguments, terminal: &Terminal) -> Result<
         )));
     }
     cluster.notes().iter().for_each(|note| terminal.note(note));
-    match &arguments.out {
+    match out {
         None => terminal.exact(&scenario.to_json())?,
-        Some(out) => Destination::for_scenario(out)?.write(&scenario.to_json())?,
+        Some(out) => out.write_scenario(&scenario.to_json())?,
     }
     Ok(Exit::Done)
 }

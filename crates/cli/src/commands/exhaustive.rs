@@ -16,7 +16,7 @@ use crate::input::arguments::{ExploreArguments, ExploreFormat};
 use crate::input::source;
 use crate::interrupt;
 use crate::output::checks;
-use crate::output::destination::Destination;
+use crate::output::destination::{Destination, OutputKind};
 use crate::output::progress::Spinner;
 use crate::output::terminal::{Ansi, Terminal};
 
@@ -141,7 +141,7 @@ fn write(searched: &Searched, folder: &Path) -> Result<BTreeMap<Signature, PathB
             _ => folder.join(format!("{name}-{number}.json")),
         });
         let path = paths.into_iter().find(|path| !path.exists()).expect("there is always another number");
-        Destination::for_scenario(&path)?.write(&shortest.scenario.to_json())?;
+        Destination::open(&path, OutputKind::New)?.write_scenario(&shortest.scenario.to_json())?;
         files.insert(signature.clone(), path);
     }
     Ok(files)

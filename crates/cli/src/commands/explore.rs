@@ -11,6 +11,7 @@ use rcsim_explore::{
     SweepStop, Swept, VERSION, human, json,
 };
 use rcsim_protocol::phrases::counted_with_commas;
+use rcsim_report::secrets::outgoing;
 use rcsim_report::shell;
 use rcsim_runner::Servers;
 use rcsim_scenario::{Scenario, Span};
@@ -22,7 +23,7 @@ use crate::input::arguments::{
     BuildArguments, ExploreArguments, ExploreFormat, MergeArguments, ServerArguments,
 };
 use crate::input::servers::OpenBuilds;
-use crate::input::{program_inputs, programs, stored_command};
+use crate::input::{program_inputs, programs, secrets, stored_command};
 use crate::interrupt;
 use crate::output::progress::ProgressDisplay;
 use crate::output::sweep_page::SweepPage;
@@ -208,6 +209,14 @@ fn prepare(
         if stored.scenario.runs_programs() && !arguments.program.allow_exec {
             return Err(crate::input::source::exec_not_allowed(&format!("the sweep in {}", path.display())));
         }
+        if secrets::require_passwords(&stored.scenario).is_err() {
+            return Err(CommandError::Message(format!(
+                "the sweep in {} has not stored the password of its program; repeat the command that began it, and add \
+                 --resume-if-same",
+                path.display()
+            )));
+        }
+        secrets::hide(&stored.scenario);
         let builds = binaries.builds_for(&stored.scenario)?;
         let (folder, mut description) = reopen(path, terminal)?;
         description.command = stored_command::that_repeats(&description, path);
@@ -258,8 +267,10 @@ fn prepare(
             check_same_sweep(&path, &stored, &given)?;
             check_same_binaries(&path, &stored, &binaries)?;
             let (folder, stored) = reopen(&path, terminal)?;
-            // The stored command may name another file, which may have changed.
-            Ok((SweepDefinition { command: given.command, ..stored }, builds, Some(folder)))
+            // The stored command may name another file, which may have changed, and the stored scenario has no passwords.
+            let scenario =
+                if secrets::masks_program_of(&given.scenario) { given.scenario } else { stored.scenario };
+            Ok((SweepDefinition { command: given.command, scenario, ..stored }, builds, Some(folder)))
         }
         folder => Ok((description, builds, folder.map_err(because)?)),
     }
@@ -289,8 +300,9 @@ fn check_same_sweep(
     if scenario.nemesis.is_none() && scenario.until == Scenario::named("").until {
         scenario.set_end(given.scenario.end());
     }
+    let as_stored = |scenario: &Scenario| outgoing::definition(&scenario.to_json()).into_owned();
     let parts = [
-        (scenario.to_json() != given.scenario.to_json(), "the scenario"),
+        (as_stored(&scenario) != as_stored(&given.scenario), "the scenario"),
         (stored.seeds != given.seeds, "the seeds"),
         (stored.shard != given.shard, "--shard"),
         (stored.method != given.method, "--swarm or --guided"),

@@ -4,10 +4,11 @@ use std::path::Path;
 
 use clap::{Command, CommandFactory};
 use clap_complete::Shell;
+use clap_mangen::Man;
 
 use crate::exit::{CommandError, Exit};
 use crate::input::arguments::Arguments;
-use crate::output::destination::Destination;
+use crate::output::destination::{Destination, OutputKind};
 use crate::output::terminal::Terminal;
 
 /// Prints the completion script of a shell.
@@ -22,16 +23,27 @@ pub(crate) fn completions(shell: Shell, terminal: &Terminal) -> Result<Exit, Com
 pub(crate) fn man(out: Option<&Path>, terminal: &Terminal) -> Result<Exit, CommandError> {
     let command = Arguments::command();
     let Some(folder) = out else {
-        terminal.exactly(|stream| clap_mangen::Man::new(command).render(stream))?;
+        terminal.exactly(|stream| Man::new(command).render(stream))?;
         return Ok(Exit::Done);
     };
     let mut command = command.disable_help_subcommand(true);
     command.build();
-    write_pages(&command, folder).map(|()| Exit::Done)
+    // All files are checked before the first is written.
+    let mut pages = Vec::new();
+    open_pages(&command, folder, &mut pages)?;
+    for (page, file) in pages {
+        file.write_by(|sink| page.render(sink))?;
+    }
+    Ok(Exit::Done)
 }
 
-fn write_pages(command: &Command, folder: &Path) -> Result<(), CommandError> {
-    let page = clap_mangen::Man::new(command.clone());
-    Destination::open(&folder.join(page.get_filename()))?.write_by(|sink| page.render(sink))?;
-    command.get_subcommands().try_for_each(|command| write_pages(command, folder))
+fn open_pages(
+    command: &Command,
+    folder: &Path,
+    pages: &mut Vec<(Man, Destination)>,
+) -> Result<(), CommandError> {
+    let page = Man::new(command.clone());
+    let file = Destination::open(&folder.join(page.get_filename()), OutputKind::ManPage)?;
+    pages.push((page, file));
+    command.get_subcommands().try_for_each(|command| open_pages(command, folder, pages))
 }

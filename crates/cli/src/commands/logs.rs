@@ -8,7 +8,6 @@ use rcsim_logs::{IncidentExplanation, Log, LoggedIncident, Window, answer, read,
 
 use crate::exit::{CommandError, Exit};
 use crate::input::arguments::{LogsArguments, LogsFormat};
-use crate::output::destination::Destination;
 use crate::output::terminal::Terminal;
 use crate::output::used_files;
 
@@ -17,7 +16,7 @@ const BUFFER: usize = 1 << 18;
 
 /// Prints what happened, and writes a scenario of it.
 pub(crate) fn import(arguments: &LogsArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
-    let out = arguments.out.as_deref().map(Destination::for_scenario).transpose()?;
+    let out = arguments.out.open()?;
     for file in arguments.files.iter().filter(|file| !file.is_dir()) {
         match file == Path::new("-") {
             true => used_files::protect_standard_input()?,
@@ -55,7 +54,7 @@ pub(crate) fn import(arguments: &LogsArguments, terminal: &Terminal) -> Result<E
     match out {
         Some(out) => {
             let path = rcsim_report::shell::quoted(&out.path().display().to_string());
-            out.write(&scenario.to_json())?;
+            out.write_scenario(&scenario.to_json())?;
             terminal.note(&format!(
                 "`rcsim run {path}` replays these faults, and compares the simulation with the logs"
             ));

@@ -11,7 +11,7 @@ use crate::commands::exhaustive::make_empty_folder;
 use crate::exit::{CommandError, Exit};
 use crate::input::arguments::{ModelCheckArguments, TableFormat};
 use crate::interrupt;
-use crate::output::destination::Destination;
+use crate::output::destination::{Destination, OutputKind};
 use crate::output::progress::Spinner;
 use crate::output::terminal::{Ansi, Terminal};
 
@@ -45,7 +45,7 @@ pub(crate) fn model_check(
     let path = |name: &str| arguments.out.as_ref().map(|folder| folder.join(format!("{name}.json")));
     for (name, replay) in checked.named_replays() {
         if let Some(path) = path(&name) {
-            Destination::for_scenario(&path)?.write(&replay.scenario.to_json())?;
+            Destination::open(&path, OutputKind::New)?.write_scenario(&replay.scenario.to_json())?;
         }
     }
     if arguments.format == TableFormat::Json {

@@ -8,7 +8,7 @@ use rcsim_scenario::Scenario;
 use rcsim_trace::{TraceFile, TraceFormat};
 
 use crate::exit::CommandError;
-use crate::input::program_inputs;
+use crate::input::secrets;
 use crate::output::destination::{Destination, cannot_write};
 use crate::output::progress::RunProgress;
 
@@ -42,7 +42,7 @@ impl<'a> Observers<'a> {
         let file = destination.stream()?;
         let clients = scenario.clients.iter().map(|client| client.name.clone()).collect();
         let title = format!("{}, seed {seed}", scenario.name);
-        let trace = rcsim_trace::begin(file, format, &title, clients, program_inputs::secrets(scenario));
+        let trace = rcsim_trace::begin(file, format, &title, clients, secrets::in_traces());
         self.traces.push((destination, trace));
         Ok(())
     }

@@ -4,7 +4,6 @@ use crate::exit::{CommandError, Exit};
 use crate::input::arguments::{BuildArguments, PlanArguments, ProgramArguments};
 use crate::input::servers::OpenBuilds;
 use crate::input::{programs, source};
-use crate::output::destination::Destination;
 use crate::output::terminal::Terminal;
 
 /// Prints the scenario with the faults of its nemesis in the timeline.
@@ -21,14 +20,14 @@ pub(crate) fn plan(arguments: &PlanArguments, terminal: &Terminal) -> Result<Exi
     if scenario.nemesis.is_none() {
         terminal.note("this scenario has no nemesis (random faults), so the plan is the same for every seed");
     }
-    let out = arguments.out.as_deref().map(Destination::for_scenario).transpose()?;
+    let out = arguments.out.open()?;
     let names = BuildArguments { servers: arguments.servers.clone(), baseline: arguments.baseline.clone() };
     let (builds, _) = OpenBuilds::open(&names)?.with_plan(scenario.clone(), seed)?;
     let text = rcsim_runner::plan_for(&scenario, seed, &builds.patched)?.to_json();
     let text = format!("{}\n", text.trim_end());
     match out {
         None => terminal.scenario(&text)?,
-        Some(out) => out.write(&text)?,
+        Some(out) => out.write_scenario(&text)?,
     }
     Ok(Exit::Done)
 }

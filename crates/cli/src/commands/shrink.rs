@@ -19,7 +19,7 @@ use crate::input::arguments::{BuildArguments, PinArguments, ShrinkArguments};
 use crate::input::servers::OpenBuilds;
 use crate::input::{programs, servers, source};
 use crate::interrupt;
-use crate::output::destination::Destination;
+use crate::output::destination::{Destination, OutputKind};
 use crate::output::progress::Spinner;
 use crate::output::reproduction;
 use crate::output::terminal::Terminal;
@@ -36,7 +36,7 @@ pub(crate) fn shrink(arguments: &ShrinkArguments, terminal: &Terminal) -> Result
     let binaries = OpenBuilds::open(&names)?;
     let (builds, scenario) = binaries.with_plan(scenario, seed)?;
     let scenario = Scenario { seed: Some(seed), ..scenario };
-    let out = arguments.out.as_deref().map(Destination::for_scenario).transpose()?;
+    let out = arguments.out.open()?;
     let interrupted = interrupt::flag();
     let go_on = || !interrupted.load(Ordering::Relaxed);
     let result = match names.baseline {
@@ -51,7 +51,7 @@ pub(crate) fn shrink(arguments: &ShrinkArguments, terminal: &Terminal) -> Result
         None => terminal.scenario(&format!("{}\n", small.to_json().trim_end()))?,
         Some(out) => {
             let path = out.path().to_owned();
-            out.write(&small.to_json())?;
+            out.write_scenario(&small.to_json())?;
             let run = reproduction::of_file(&path, &small, &scenario, &names.of(Side::Patched));
             terminal.result(&format!("{run}\n"))?;
         }
@@ -151,7 +151,7 @@ pub(crate) fn pin(arguments: &PinArguments, terminal: &Terminal) -> Result<Exit,
     let (servers, scenario) = servers::with_plan(&arguments.servers, scenario, seed)?;
     let scenario = rcsim_runner::plan(&Scenario { seed: Some(seed), ..scenario }, seed);
     // Never overwrite an existing regression test.
-    let out = Destination::open_new(&arguments.folder.join(format!("{}.json", arguments.name)))?;
+    let out = Destination::open(&arguments.folder.join(format!("{}.json", arguments.name)), OutputKind::New)?;
     let interrupted = interrupt::flag();
     let run = |scenario: &Scenario| {
         run_once(scenario, KnownWeaknesses::Allow, &servers, &|| !interrupted.load(Ordering::Relaxed))

@@ -298,6 +298,7 @@ fn ends_runs_early(arguments: &TestArguments) -> bool {
 
 fn folder(arguments: &TestArguments) -> Result<Option<&Path>, CommandError> {
     let Some(folder) = arguments.out.as_deref().or(arguments.resume.as_deref()) else { return Ok(None) };
+    SearchFolder::check_place(folder).map_err(CommandError::Message)?;
     let problem = match (SearchFolder::file_in(folder).exists(), arguments.resume.is_some()) {
         (true, false) => "has a search already; continue it with --resume, or choose another folder",
         (false, true) => "has no search of `rcsim test`; begin one with --out",

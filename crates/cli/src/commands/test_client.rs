@@ -20,7 +20,7 @@ use crate::exit::{CommandError, Exit};
 use crate::input::arguments::{DEFAULT_LIMIT, ScenarioArguments, TestClientArguments, TestClientFormat};
 use crate::input::servers;
 use crate::input::source::{self, ScenarioSource};
-use crate::output::destination::Destination;
+use crate::output::destination::{Destination, OutputKind};
 use crate::output::progress::Spinner;
 use crate::output::terminal::{Ansi, Terminal};
 use crate::output::{checks, used_files};
@@ -47,12 +47,12 @@ pub(crate) fn test_client(
     }
     let library = arguments.print_adapter.as_deref().unwrap_or_default();
     if let Some((_, source)) = ADAPTERS.iter().find(|(name, _)| name.eq_ignore_ascii_case(library)) {
-        return terminal.exact(source).map(|()| Exit::Done);
+        return terminal.exactly(|stream| stream.write_all(source.as_bytes())).map(|()| Exit::Done);
     }
     let (scenario, seed) = cluster(arguments, terminal)?;
     protect_adapter(&arguments.command)?;
-    let page = arguments.html.as_deref().map(Destination::open).transpose()?;
-    let expected = arguments.write_expected.as_deref().map(Destination::open_new).transpose()?;
+    let page = Destination::open_if_named(arguments.html.as_deref(), OutputKind::Page)?;
+    let expected = Destination::open_if_named(arguments.write_expected.as_deref(), OutputKind::New)?;
     let ran = match &arguments.server {
         None => {
             let open = |scenario: &Scenario, first, pace| {

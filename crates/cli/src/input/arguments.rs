@@ -9,6 +9,7 @@ mod imports;
 mod model_check;
 mod programs;
 mod questions;
+mod scenario_output;
 mod servers;
 mod sweeps;
 mod test;
@@ -34,6 +35,7 @@ pub(crate) use questions::{
     DiffArguments, ExplainArguments, GradeArguments, GradeFormat, LabArguments, LearnArguments, LessonFormat,
     Question, ServeArguments, ServeFormat, StartDate,
 };
+pub(crate) use scenario_output::ScenarioOutput;
 pub(crate) use servers::{BuildArguments, ServerArguments, ServerChoice};
 pub(crate) use sweeps::{
     AblateArguments, AblateFormat, CompareArguments, ExploreArguments, ExploreFormat, MergeArguments,
@@ -410,9 +412,8 @@ pub(crate) struct DoctorArguments {
 pub(crate) struct ComposeArguments {
     /// The compose file, its folder, or `-` for standard input [default: the files of -f or COMPOSE_FILE, or else this folder]
     pub(crate) file: Option<String>,
-    /// Write the scenario to this file instead of printing it
-    #[arg(short, long, value_name = "FILE")]
-    pub(crate) out: Option<PathBuf>,
+    #[command(flatten)]
+    pub(crate) out: ScenarioOutput,
     #[command(flatten)]
     pub(crate) compose: ComposeFileArguments,
 }
@@ -446,9 +447,8 @@ pub(crate) struct PlanArguments {
     /// Draw only the settings that this binary knows too, as `rcsim explore --baseline` does
     #[arg(long, value_name = "PATH", value_parser = ServerChoice::parse_baseline, requires = "choices")]
     pub(crate) baseline: Option<ServerChoice>,
-    /// Write the scenario to this file instead of printing it
-    #[arg(short, long, value_name = "FILE")]
-    pub(crate) out: Option<PathBuf>,
+    #[command(flatten)]
+    pub(crate) out: ScenarioOutput,
     #[command(flatten)]
     pub(crate) program: ProgramArguments,
 }

@@ -1,18 +1,15 @@
-//! The files and inherited variables of the user's programs. No output replaces the files, and none has the values.
+//! The files of the user's programs, which no output replaces.
 
-use std::io::{self, Write};
 use std::path::Path;
 use std::sync::{Arc, OnceLock};
 
 use rcsim_explore::ProgramRecord;
 use rcsim_processes::{Dependency, Launcher};
-use rcsim_report::secrets::outgoing;
 use rcsim_scenario::{Extension, Plan, PlannedAction, Scenario, Variable};
-use rcsim_trace::Secrets;
 
 use crate::exit::CommandError;
 use crate::output::terminal::Terminal;
-use crate::output::{reproduction, used_files};
+use crate::output::used_files;
 
 const ROLE: &str = "a file of the program";
 
@@ -76,40 +73,14 @@ pub(crate) fn accept_stored(
     protect(&mut record.paths())
 }
 
-/// The values of the variables that the programs inherit.
-pub(crate) fn secrets(scenario: &Scenario) -> Secrets {
-    values_of(&inherited(scenario))
-}
-
-/// Masks them in all later output, and also the values of these further variables.
-pub(crate) fn hide_secrets(scenario: &Scenario, variables: &[String]) {
-    let secrets = values_of(&[&inherited(scenario), variables].concat());
-    if !secrets.is_empty() {
-        outgoing::hide(secrets, &(reproduction::as_typed() + &scenario.to_json()));
-    }
-}
-
-/// Writes a trace, which is too long to be masked as one text.
-pub(crate) fn write_without_secrets(
-    scenario: &Scenario,
-    sink: &mut dyn Write,
-    write: &dyn Fn(&mut dyn Write) -> io::Result<()>,
-) -> io::Result<()> {
-    let mut sink = secrets(scenario).hidden_from(sink);
-    write(&mut sink).and_then(|()| sink.flush())
-}
-
-fn values_of(variables: &[String]) -> Secrets {
-    Secrets::new(variables.iter().filter_map(std::env::var_os).map(|it| it.into_encoded_bytes()).collect())
-}
-
-fn inherited(scenario: &Scenario) -> Vec<String> {
+/// The names of the variables that the programs inherit.
+pub(super) fn inherited(scenario: &Scenario) -> Vec<String> {
     let variables = programs(scenario).into_iter().flat_map(|(_, variables)| variables);
     variables.filter(|it| it.value.is_none()).map(|it| it.name).collect()
 }
 
 /// The words and the variables of each `exec`.
-fn programs(scenario: &Scenario) -> Vec<(Vec<String>, Vec<Variable>)> {
+pub(super) fn programs(scenario: &Scenario) -> Vec<(Vec<String>, Vec<Variable>)> {
     let plan = Plan::of(scenario);
     Vec::from_iter(plan.iter().filter_map(|entry| match &entry.action {
         PlannedAction::Extension(Extension::Exec { words, variables, .. }) => {

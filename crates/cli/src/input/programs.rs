@@ -10,6 +10,7 @@ use crate::exit::CommandError;
 use crate::input::arguments::{
     ComposeFileArguments, ExploreArguments, ProgramArguments, ScenarioArguments, ServerArguments,
 };
+use crate::input::secrets;
 use crate::input::source::{self, ScenarioSource, ShownWarnings};
 use crate::output::terminal::Terminal;
 
@@ -118,6 +119,7 @@ pub(crate) fn variant(
     if !program.allow_exec && (has_foreign_variables || count > usize::from(!program.words.is_empty())) {
         return Err(source::exec_not_allowed(&source.name));
     }
+    secrets::require_passwords(&scenario)?;
     local_cluster::publish_ports(&mut scenario, source);
     if let Some(port) = program.port {
         local_cluster::move_to_localhost(&mut scenario, port, source)?;
@@ -134,6 +136,18 @@ fn entry_on_host(source: &ScenarioSource) -> Option<(String, Vec<Variable>)> {
         }
         _ => None,
     })
+}
+
+/// The command line of the program on the host that `-- PROGRAM` uses; empty if the scenario has none.
+pub(crate) fn words_on_host(scenario: &Scenario) -> Vec<String> {
+    for entry in Plan::of(scenario).iter() {
+        if let PlannedAction::Extension(Extension::Exec { terminal, words, .. }) = &entry.action
+            && terminal == HOST
+        {
+            return words.clone();
+        }
+    }
+    Vec::new()
 }
 
 /// The values of `--set` that put the program into the `replaced` entry, or into a new one.

@@ -275,7 +275,7 @@ pub(crate) fn with_programs(
     let mut scenario = scenario.ok_or(CommandError::AlreadyPrinted)?;
     apply_switches(&mut scenario, arguments);
     rcsim_runner::Steering::check(&scenario).map_err(CommandError::Message)?;
-    crate::input::program_inputs::hide_secrets(&scenario, &[]);
+    crate::input::secrets::hide(&scenario);
     let seed = arguments.seed.or(scenario.seed).unwrap_or(DEFAULT_SEED);
     Ok((scenario, seed))
 }
@@ -304,6 +304,7 @@ pub(crate) fn diagnosed(
     if let Some(Err(message)) = scenario.as_ref().map(rcsim_runner::Steering::check) {
         let start = diagnostics.text_of(0).find("\"include-bugs\"").unwrap_or(0);
         diagnostics.error(code::UNKNOWN_FINDING, TextRange { source: 0, start, end: start }, message);
+        rcsim_scenario::passwords::hide(&mut diagnostics, &[]);
         return (None, diagnostics);
     }
     if scenario.as_ref().is_some_and(|it| !it.timeline.is_empty() && it.has_only_drawn_entries()) {

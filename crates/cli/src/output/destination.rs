@@ -1,21 +1,23 @@
 //! An output file. It is checked before a long computation, so that errors are reported immediately, and then replaced
-//! whole or not at all. It is never [another file of the command](crate::output::used_files), and only a scenario replaces a
-//! scenario.
+//! whole or not at all. It is never [another file of the command](crate::output::used_files), and it replaces only
+//! [a file of its own kind](OutputKind).
 
 mod draft;
-mod old_contents;
+mod kind;
 
 use std::fs::{self, File};
 use std::io::{self, BufWriter, ErrorKind, Write};
 use std::path::{Component, Path, PathBuf, Prefix};
 
-use rcsim_scenario::Scenario;
+use rcsim_report::secrets::outgoing;
+use rcsim_scenario::checksum::with_checksum;
 
 use crate::exit::CommandError;
-use crate::input::program_inputs;
+use crate::input::{program_inputs, secrets};
 use crate::output::used_files;
 use draft::Draft;
 pub(crate) use draft::discard_drafts;
+pub(crate) use kind::OutputKind;
 
 /// A trace has many megabytes, and the default buffer would need a system call for every third bus message.
 const STREAM_BUFFER_BYTES: usize = 128 * 1024;
@@ -36,24 +38,8 @@ enum OutputSink {
 }
 
 impl Destination {
-    /// Checks the file for an output that is no scenario, and creates its folder if necessary.
-    pub(crate) fn open(path: &Path) -> Result<Destination, CommandError> {
-        Destination::for_scenario(path)?.unless(
-            old_contents::is_scenario,
-            "the file is a scenario, and is not overwritten; choose another name for the output",
-        )
-    }
-
-    /// The same for a file that must be empty or new.
-    pub(crate) fn open_new(path: &Path) -> Result<Destination, CommandError> {
-        Destination::for_scenario(path)?.unless(
-            |target| fs::metadata(target).is_ok_and(|there| there.len() > 0),
-            "the file already exists and is not overwritten; choose another name",
-        )
-    }
-
-    /// The same for a scenario, which may replace another one.
-    pub(crate) fn for_scenario(path: &Path) -> Result<Destination, CommandError> {
+    /// Checks that an output of this kind may be written to the path. It changes nothing.
+    pub(crate) fn open(path: &Path, kind: OutputKind) -> Result<Destination, CommandError> {
         let target = used_files::resolved(path);
         let failed = |error| cannot_write(path, &error);
         if path.to_string_lossy().ends_with(std::path::is_separator) {
@@ -70,18 +56,22 @@ impl Destination {
         used_files::protect(Path::new("/dev/stdout"), "another output")?;
         used_files::protect(Path::new("/dev/stderr"), "another output")?;
         used_files::claim(path)?;
-        if let Some(folder) = path.parent() {
-            fs::create_dir_all(folder).map_err(|error| {
-                let path = path.display();
-                let folder = folder.display();
-                CommandError::Message(format!(
-                    "cannot write {path}: cannot create the folder {folder}: {error}"
-                ))
-            })?;
+        if let Some(why) = kind.obstacle(&target).map_err(failed)? {
+            return Err(CommandError::Message(format!("cannot write {}: {why}", path.display())));
         }
-        // Only a trial: a draft that waited for the result would outlast a SIGKILL.
-        Draft::of(&target).map_err(failed)?;
+        // Only a trial: a draft that waited for the result would outlast a SIGKILL. Missing folders are made later, so
+        // the trial takes the place of the first one.
+        let trial = target.ancestors().find(|it| it.parent().is_some_and(Path::exists)).unwrap_or(&target);
+        Draft::of(trial).map_err(failed)?;
         Ok(Destination { path: path.to_owned(), sink: OutputSink::File { target, draft: None } })
+    }
+
+    /// The same for an option that may be missing.
+    pub(crate) fn open_if_named(
+        path: Option<&Path>,
+        kind: OutputKind,
+    ) -> Result<Option<Destination>, CommandError> {
+        path.map(|path| Destination::open(path, kind)).transpose()
     }
 
     /// The path of the file.
@@ -108,6 +98,12 @@ impl Destination {
         self.write_by(|sink| sink.write_all(text.as_bytes()))
     }
 
+    /// Writes a scenario without the passwords of its programs, and with the checksum that shows a later edit.
+    pub(crate) fn write_scenario(self, text: &str) -> Result<(), CommandError> {
+        let text = outgoing::definition(text);
+        if self.is_stream() { self.write(&text) } else { self.write(&with_checksum(&text)) }
+    }
+
     /// Writes the contents with a function.
     pub(crate) fn write_by(
         mut self,
@@ -127,13 +123,12 @@ impl Destination {
         self.replace()
     }
 
-    /// Writes the contents with a function, and without the secrets of the scenario's programs.
-    pub(crate) fn write_trace(
+    /// Writes lines with a function, and without secrets.
+    pub(crate) fn write_lines(
         self,
-        scenario: &Scenario,
         write: &dyn Fn(&mut dyn Write) -> io::Result<()>,
     ) -> Result<(), CommandError> {
-        self.write_by(|sink| program_inputs::write_without_secrets(scenario, sink, write))
+        self.write_by(|sink| outgoing::write_lines(sink, &secrets::in_traces(), write))
     }
 
     /// A writer for the new contents. Flush it, and then call [`Destination::complete`].
@@ -141,7 +136,10 @@ impl Destination {
         let file = match &mut self.sink {
             OutputSink::Stream(file) => file.try_clone(),
             OutputSink::File { target, draft } => {
-                Draft::of(target).and_then(|new| draft.insert(new).writer())
+                let folder = target.parent().unwrap_or(target);
+                fs::create_dir_all(folder)
+                    .and_then(|()| Draft::of(target))
+                    .and_then(|new| draft.insert(new).writer())
             }
         };
         let file = file.map_err(|error| cannot_write(&self.path, &error))?;
@@ -159,15 +157,6 @@ impl Destination {
     fn replace(self) -> Result<(), CommandError> {
         let OutputSink::File { target, draft: Some(draft) } = self.sink else { return Ok(()) };
         draft.replace(&target).map_err(|error| cannot_write(&self.path, &error))
-    }
-
-    fn unless(self, must_stay: fn(&Path) -> bool, why: &str) -> Result<Destination, CommandError> {
-        match &self.sink {
-            OutputSink::File { target, .. } if must_stay(target) => {
-                Err(CommandError::Message(format!("cannot write {}: {why}", self.path.display())))
-            }
-            _ => Ok(self),
-        }
     }
 }
 

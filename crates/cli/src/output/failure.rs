@@ -6,24 +6,29 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use rcsim_report::escape::{in_line, in_lines};
 
 use crate::exit::{CommandError, Exit};
+use crate::input::secrets;
 use crate::output::terminal::Terminal;
 use crate::output::{checks, reproduction};
 
 /// Ends the process after invalid arguments or a request for help. The arguments in the message are escaped.
 pub(crate) fn refused(error: &clap::Error) -> ! {
-    if let Some(file) = checks::junit_of_error(&error.render().to_string())
+    // The message quotes the argument that is in the way, which may be meant for a program and have its password.
+    let message = error.render().to_string();
+    let masked =
+        if error.use_stderr() { secrets::in_typed_words().masked(&message) } else { message.clone() };
+    if let Some(file) = checks::junit_of_error(&masked)
         && error.use_stderr()
     {
         // The error goes to standard error in any case.
         let _ = io::stdout().write_all(file.as_bytes());
     }
-    let words = std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned());
-    if words.into_iter().all(|word| in_line(&word) == word) {
+    let mut words = std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned());
+    if masked == message && words.all(|word| in_line(&word) == word) {
         if !crate::output::terminal::print_usage(error) {
             error.exit();
         }
     } else {
-        eprint!("{}", in_lines(&error.render().to_string()));
+        eprint!("{}", in_lines(&masked));
     }
     std::process::exit(error.exit_code())
 }

@@ -1,5 +1,7 @@
 //! `--keep-files`: saves the files that the programs of a run have written.
 
+mod record;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -13,15 +15,17 @@ use rcsim_scenario::{ActionKind, Plan, Scenario};
 use crate::exit::CommandError;
 use crate::input::program_inputs;
 use crate::interrupt;
-use crate::output::destination::{Destination, cannot_write};
+use crate::output::destination::{Destination, OutputKind, cannot_write};
 use crate::output::terminal::Terminal;
 use crate::output::used_files;
+use record::Record;
 
 /// The folder for files outside the working directory.
 const OUTSIDE: &str = "_root";
 
 pub(crate) struct KeptFiles {
     folder: PathBuf,
+    record: Record,
     has_several_hosts: bool,
     disks: Receiver<LeftFiles>,
 }
@@ -38,10 +42,11 @@ impl KeptFiles {
                     .to_owned(),
             ));
         }
+        let record = Record::read(folder)?;
         fs::create_dir_all(folder).map_err(|error| cannot_write(folder, &error))?;
         let (collector, disks) = mpsc::channel();
         program_inputs::launcher().send_files_to(Some(collector));
-        Ok(KeptFiles { folder: folder.to_owned(), has_several_hosts: hosts.len() > 1, disks })
+        Ok(KeptFiles { folder: folder.to_owned(), record, has_several_hosts: hosts.len() > 1, disks })
     }
 
     /// Leaves out the programs of later runs.
@@ -52,7 +57,7 @@ impl KeptFiles {
 
     /// Saves as many files as possible, and removes them from the run's discarded ones. Of two starts of a program, the
     /// later one wins.
-    pub(crate) fn save(self, run: &mut Summary, terminal: &Terminal) -> Result<(), CommandError> {
+    pub(crate) fn save(mut self, run: &mut Summary, terminal: &Terminal) -> Result<(), CommandError> {
         let mut contents = BTreeMap::new();
         let mut result = Ok(());
         let mut count = 0;
@@ -72,7 +77,7 @@ impl KeptFiles {
                     continue;
                 }
                 let bytes = contents.get(&(application.name.clone(), path.clone()));
-                match bytes.map(|bytes| self.save_file(&application.name, &path, bytes)) {
+                match bytes.map(|bytes| self.save_file(&application.name, &path, bytes, terminal)) {
                     Some(Ok(())) => count += 1,
                     failure => {
                         result = result.and(failure.unwrap_or(Ok(())));
@@ -82,11 +87,11 @@ impl KeptFiles {
             }
         }
         terminal.note(&format!("saved {} in {}", counted_with_commas(count, "file"), self.folder.display()));
-        result
+        result.and(self.record.write())
     }
 
     /// Saves all that was written in a run which has no summary.
-    pub(crate) fn save_after_error(&self, terminal: &Terminal) {
+    pub(crate) fn save_after_error(&mut self, terminal: &Terminal) {
         let mut contents = BTreeMap::new();
         for disk in self.disks.try_iter().flatten() {
             contents.extend(
@@ -97,13 +102,22 @@ impl KeptFiles {
             return terminal.warning(&text);
         }
         for ((host, path), bytes) in contents {
-            if let Err(CommandError::Message(text)) = self.save_file(&host, &path, &bytes) {
+            if let Err(CommandError::Message(text)) = self.save_file(&host, &path, &bytes, terminal) {
                 terminal.warning(&text);
             }
         }
+        if let Err(CommandError::Message(text)) = self.record.write() {
+            terminal.warning(&text);
+        }
     }
 
-    fn save_file(&self, host: &str, path: &str, bytes: &[u8]) -> Result<(), CommandError> {
+    fn save_file(
+        &mut self,
+        host: &str,
+        path: &str,
+        bytes: &[u8],
+        terminal: &Terminal,
+    ) -> Result<(), CommandError> {
         let mut target = self.folder.clone();
         target.extend(self.has_several_hosts.then_some(host));
         target.extend(path.starts_with('/').then_some(OUTSIDE));
@@ -121,6 +135,18 @@ impl KeptFiles {
         if used_files::is_same_file(&target, Path::new(path)) {
             used_files::protect(&target, "a file of the program")?;
         }
-        Destination::open(&target)?.write_protected(bytes)
+        let mut file = Destination::open(&target, OutputKind::Kept)?;
+        let free = self.record.free_path(&target, bytes);
+        if free != target {
+            file = Destination::open(&free, OutputKind::Kept)?;
+            terminal.warning(&format!(
+                "{} is not as --keep-files has left it, so it stays; the program's file is {}",
+                target.display(),
+                free.display()
+            ));
+        }
+        file.write_protected(bytes)?;
+        self.record.add(&free, bytes);
+        Ok(())
     }
 }

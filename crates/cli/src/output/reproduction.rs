@@ -13,7 +13,7 @@ use crate::input::arguments::{
     BuildArguments, CompareArguments, ExploreArguments, KnownWeaknessMode, ProgramArguments, RunArguments,
     ScenarioArguments, ServerArguments,
 };
-use crate::input::source;
+use crate::input::{programs, secrets, source};
 use crate::library;
 
 /// The command that repeats the run with this seed, without options that only affect the output.
@@ -63,6 +63,7 @@ fn of_piped_plan(
         common: ScenarioArguments { set, ..ScenarioArguments::default() },
         program: ProgramArguments {
             allow_exec: arguments.program.allow_exec || !arguments.program.words.is_empty(),
+            words: secrets::words_to_give_again(&arguments.program.words),
             ..ProgramArguments::default()
         },
         ..arguments.clone()
@@ -159,9 +160,8 @@ pub(crate) fn of_one_seed(arguments: &ExploreArguments) -> Vec<String> {
 
 /// Like [`of_one_seed`], but the command reads the scenario that the folder has stored.
 pub(crate) fn of_stored_scenario(description: &SweepDefinition, folder: &Path) -> Vec<String> {
-    let mut words = of_stored_file(description, &Folder::common_scenario_path(folder));
-    words.extend((description.method == Method::Swarm).then(|| "--swarm".to_owned()));
-    words
+    let words = of_stored_file(description, &Folder::common_scenario_path(folder));
+    if description.method == Method::Swarm { with_options(&words, &["--swarm".to_owned()]) } else { words }
 }
 
 /// The command that repeats a seed of a sweep. The plans of a guided search are only available in the folder, and
@@ -175,7 +175,7 @@ pub(crate) fn of_seed(
     let is_guided = description.method == Method::Guided;
     match folder.map(|folder| folder.join(format!("failures/seed-{seed}.json"))) {
         Some(kept) if (is_guided || description.version != VERSION) && kept.is_file() => {
-            shell::command(&[of_stored_file(description, &kept), servers.words()].concat())
+            shell::command(&with_options(&of_stored_file(description, &kept), &servers.words()))
         }
         Some(_) if is_guided => {
             format!("# run {seed} cannot be repeated: the guided search has not stored its plan")
@@ -252,6 +252,12 @@ pub(crate) fn of_sweep(description: &SweepDefinition, binaries: &[String]) -> St
 
 /// The command that resumes the sweep in a folder.
 pub(crate) fn of_resuming(description: &SweepDefinition, folder: &Path, binaries: &[String]) -> String {
+    if secrets::masks_program_of(&description.scenario) {
+        let mut options =
+            ["--out", &folder.display().to_string(), "--resume-if-same"].map(str::to_owned).to_vec();
+        options.extend(description.shard.iter().flat_map(|shard| ["--shard".to_owned(), shard.to_string()]));
+        return of_sweep(description, &[binaries, &options].concat());
+    }
     let words = ["rcsim", "explore", "--resume", &folder.display().to_string()].map(str::to_owned);
     shell::command(&[words.as_slice(), binaries, &permission(&description.scenario)].concat())
 }
@@ -300,9 +306,10 @@ fn with_options(words: &[String], options: &[String]) -> Vec<String> {
     [own, options, program].concat()
 }
 
-/// The option that a file with this scenario needs.
+/// The last words of a command that runs a saved file with this scenario.
 fn permission(scenario: &Scenario) -> Vec<String> {
-    ProgramArguments { allow_exec: scenario.runs_programs(), ..ProgramArguments::default() }.to_words()
+    let words = secrets::words_to_give_again(&programs::words_on_host(scenario));
+    ProgramArguments { allow_exec: scenario.runs_programs(), words, ..ProgramArguments::default() }.to_words()
 }
 
 fn scenario(name: Option<&str>) -> Option<String> {

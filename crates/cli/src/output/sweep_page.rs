@@ -8,7 +8,7 @@ use rcsim_runner::Servers;
 
 use crate::exit::CommandError;
 use crate::input::arguments::ServerArguments;
-use crate::output::destination::Destination;
+use crate::output::destination::{Destination, OutputKind};
 use crate::output::reproduction;
 
 /// The file for the page of a sweep, if one is wanted.
@@ -21,7 +21,7 @@ impl SweepPage {
             let message = "a sweep with --baseline has no page; leave out --html, or use --format junit";
             return Err(CommandError::Message(message.to_owned()));
         }
-        path.map(Destination::open).transpose().map(SweepPage)
+        Destination::open_if_named(path, OutputKind::Page).map(SweepPage)
     }
 
     /// Writes the page. `opened` are the servers that can repeat a run.

@@ -27,7 +27,7 @@ use rcsim_scenario::{Colour, Diagnostics, Scenario};
 
 use crate::exit::CommandError;
 use crate::input::arguments::{Arguments, ColorMode};
-use crate::input::program_inputs;
+use crate::input::secrets;
 
 /// The width of reports that do not go to a terminal, and the least width of any report, in characters.
 const PIPE_WIDTH: usize = 100;
@@ -110,18 +110,14 @@ impl Terminal {
         self.exactly(|stream| stream.write_all(outgoing::result(text).as_bytes()))
     }
 
-    /// Prints a scenario. It has nothing that a program has said, and a mask would change its meaning.
+    /// Prints a scenario without the passwords of its programs. Any other mask would change its meaning.
     pub(crate) fn scenario(&self, text: &str) -> Result<(), CommandError> {
-        self.exactly(|stream| stream.write_all(text.as_bytes()))
+        self.exactly(|stream| stream.write_all(outgoing::definition(text).as_bytes()))
     }
 
-    /// Prints a trace without the secrets of the scenario's programs.
-    pub(crate) fn trace(
-        &self,
-        scenario: &Scenario,
-        write: &dyn Fn(&mut dyn Write) -> io::Result<()>,
-    ) -> Result<(), CommandError> {
-        self.exactly(|stream| program_inputs::write_without_secrets(scenario, stream, write))
+    /// Prints a trace without secrets.
+    pub(crate) fn trace(&self, write: &dyn Fn(&mut dyn Write) -> io::Result<()>) -> Result<(), CommandError> {
+        self.exactly(|stream| outgoing::write_lines(stream, &secrets::in_traces(), write))
     }
 
     /// Prints a result for programs with a function.

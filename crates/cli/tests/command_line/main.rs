@@ -14,6 +14,7 @@
 //! | `learning`, `learning_at_terminal` | `rcsim learn` |
 //! | `serving`, `real_servers` | `rcsim serve`; with `--bus` |
 //! | `testing`, `testing_suites` | `rcsim test`; its budget, causes, flaky tests and secrets |
+//! | `secrets` | inherited values and passwords in all outputs |
 //! | `testing_clients` | `rcsim test-client` |
 //! | `server_binaries`, `server_refusals` | `--server`: with binaries, and the errors that need none |
 //! | `program_reports` | the report of a failed program, and `--requests` |
@@ -26,7 +27,7 @@
 //! | `documented`, `pages` | the commands in the manual; the output that it shows |
 //! | `subcommands` | the page that is generated from the help |
 //! | `files` | pipes, new folders, two processes in one sweep |
-//! | `overwriting`, `signals` | outputs that would replace other files; SIGTERM and SIGHUP |
+//! | `overwriting`, `output_kinds`, `signals` | outputs that would replace other files; the rule for each option; SIGTERM and SIGHUP |
 //! | `options` | options without effect, and unusual combinations that work |
 //! | `consistency` | options and formats that commands share, hints, and the terms that reports print |
 //! | `grading` | `grade` with what a class hands in |
@@ -79,6 +80,8 @@ mod one_screen;
 #[cfg(unix)]
 mod options;
 #[cfg(unix)]
+mod output_kinds;
+#[cfg(unix)]
 mod overwriting;
 #[cfg(unix)]
 mod pages;
@@ -100,6 +103,8 @@ mod replays;
 #[cfg(target_os = "linux")]
 mod runaways;
 mod running;
+#[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
+mod secrets;
 #[cfg(target_os = "linux")]
 mod server_binaries;
 mod server_refusals;

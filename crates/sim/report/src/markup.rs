@@ -13,12 +13,19 @@ const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; base-uri 'n
 /// and `content` is HTML.
 pub fn document(title: &str, style: &str, content: &str) -> String {
     format!(
+        "{}<title>{}</title>\n<style>\n{COLORS}{style}</style>\n</head>\n\
+         <body>\n<main>\n{content}</main>\n</body>\n</html>\n",
+        beginning(),
+        text(title)
+    )
+}
+
+/// The text with which every [`document`] begins.
+pub fn beginning() -> String {
+    format!(
         "<!doctype html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n\
          <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n\
-         <meta http-equiv=\"Content-Security-Policy\" content=\"{POLICY}\">\n\
-         <title>{}</title>\n<style>\n{COLORS}{style}</style>\n</head>\n\
-         <body>\n<main>\n{content}</main>\n</body>\n</html>\n",
-        text(title)
+         <meta http-equiv=\"Content-Security-Policy\" content=\"{POLICY}\">\n"
     )
 }
 

@@ -85,7 +85,7 @@ fn is_password_next(earlier: &[String]) -> bool {
 }
 
 /// Whether it is empty, a variable, or what an import has put in place of a password.
-fn is_placeholder(word: &str) -> bool {
+pub(crate) fn is_placeholder(word: &str) -> bool {
     let is_variable = |name: &str| name.bytes().all(|it| it.is_ascii_uppercase() || b"_{}".contains(&it));
     word.is_empty()
         || word.strip_prefix('$').is_some_and(is_variable)

@@ -1,206 +1,293 @@
-//! Keeps the values that a user's program has inherited out of reports, pages and traces. In a trace each byte becomes `*`,
-//! so all lengths stay valid.
+//! Keeps secrets out of reports, pages and traces: the values that a user's program has inherited, and the passwords in
+//! its arguments and in URLs.
 //!
-//! Code that cuts or rewrites a program's text masks it first, with [`Secrets::of`] its run. Whatever that has missed is
-//! caught by [`outgoing`], through which all output of the command passes.
+//! Servers, test runners and reports all shorten what they quote, each in its own way. So a secret is recognised by its
+//! [pieces], and not only as a whole.
+//!
+//! Code that rewrites or stores a program's text masks it first, with [`Secrets::of`] its run. Whatever that has missed
+//! is caught by [`outgoing`], through which all output of the command passes.
 
 pub mod outgoing;
+mod passwords;
+mod pieces;
 
-use std::io::{self, Write};
+use std::borrow::Cow;
+use std::ops::Range;
 
 use rcsim_observe::Summary;
 use rcsim_observe::circumstances::Circumstances;
 use rcsim_observe::request::CUT_MARK;
+use rcsim_protocol::SharedSort;
+use rcsim_protocol::arguments::percent_decoded;
 use serde_json::Value;
 
-/// Stands for a credential in a text.
-pub(crate) const MASK: &str = "***";
-/// A shorter value, or beginning of one, is not masked in a request: `DEBUG=1` must not hide every 1. In bytes.
-const SHORTEST_MASKED: usize = 4;
-/// A shorter value, such as `1` or `test`, also occurs by chance. In bytes.
-const DISTINCTIVE_LENGTH: usize = 8;
+pub use passwords::ArgumentPassword;
+use pieces::{PIECE_LENGTH, Pieces};
 
-/// The values to hide.
+/// Stands for a credential in a text.
+pub const MASK: &str = "***";
+/// A shorter value, or end of one, is not masked in a request: `DEBUG=1` must not hide every 1. In bytes.
+const SHORTEST_MASKED: usize = 4;
+/// What stands for the part of a quotation that was left out: our own mark, and that of test runners.
+const CUT_MARKS: [&str; 2] = [CUT_MARK, "..."];
+
+/// What to hide. The default hides nothing.
 #[derive(Clone, Default)]
-pub struct Secrets(Vec<Vec<u8>>);
+pub struct Secrets {
+    /// Each value in all its spellings.
+    values: Vec<Vec<u8>>,
+    pieces: Pieces,
+    arguments: Vec<ArgumentPassword>,
+    /// The passwords that may stay in a URL; `None` if URLs are not searched.
+    public_passwords: Option<Vec<String>>,
+}
+
+/// It shows no secret, because a panic may print it.
+impl std::fmt::Debug for Secrets {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Secrets").finish_non_exhaustive()
+    }
+}
 
 impl Secrets {
-    /// These values, and the password of each that is a URL, because a client sends only that part.
-    pub fn new(mut values: Vec<Vec<u8>>) -> Secrets {
-        values.extend(Vec::from_iter(values.iter().filter_map(|value| password_of_url(value))));
-        // Errors and reports quote an output line by line, so a key file never appears in one piece.
-        let lines =
-            values.iter().flat_map(|value| value.split(|byte| *byte == b'\n').map(<[u8]>::trim_ascii));
-        let new_lines =
-            lines.filter(|line| line.len() >= DISTINCTIVE_LENGTH && !values.iter().any(|it| it == line));
-        values.extend(Vec::from_iter(new_lines.map(<[u8]>::to_vec)));
-        // Programs and findings quote them.
-        let long = values.iter().filter(|value| value.len() >= DISTINCTIVE_LENGTH);
-        values.extend(Vec::from_iter(long.filter_map(|value| Some(escaped(value)).filter(|it| it != value))));
-        values.retain(|value| !value.is_empty());
-        // A value may contain another.
-        values.sort_by_key(|value| std::cmp::Reverse(value.len()));
-        Secrets(values)
+    /// These values, and the password of any URL.
+    pub fn new(values: Vec<Vec<u8>>) -> Secrets {
+        let mut secrets = Secrets::default();
+        secrets.add_values(&values);
+        secrets
     }
 
-    /// Those of a run's programs. A run has only the names, so the values are read from the environment.
+    /// Those of a run's programs, and of the command. A run has only the names of its variables, so the values are
+    /// read from the environment.
     pub fn of(run: &Summary) -> Secrets {
         let values = Circumstances::of(run).inherited_variables.iter().filter_map(std::env::var_os);
-        Secrets::new(values.map(|it| it.into_encoded_bytes()).collect())
+        let mut secrets = outgoing::secrets();
+        secrets.add_values(&Vec::from_iter(values.map(|it| it.into_encoded_bytes())));
+        secrets
     }
 
-    /// The text without the distinctive values.
-    pub fn masked(&self, text: &str) -> String {
-        String::from_utf8_lossy(&self.without_distinctive(text.as_bytes())).into_owned()
-    }
-
-    /// An argument or a reply without the values, or the beginning of one at which the record has cut it.
-    pub fn masked_word(&self, word: &[u8]) -> Vec<u8> {
-        if word.len() >= SHORTEST_MASKED && self.0.iter().any(|value| value == word) {
-            return MASK.into();
-        }
-        let kept = word.strip_suffix(CUT_MARK.as_bytes()).unwrap_or_default();
-        let mut starts = 0..(kept.len() + 1).saturating_sub(SHORTEST_MASKED);
-        match starts.find(|at| self.0.iter().any(|value| value.starts_with(&kept[*at..]))) {
-            Some(at) => {
-                [&self.without_distinctive(&kept[..at])[..], MASK.as_bytes(), CUT_MARK.as_bytes()].concat()
+    /// Adds the passwords in a program's arguments.
+    pub fn add_arguments(&mut self, passwords: Vec<ArgumentPassword>) {
+        for password in &passwords {
+            for spelling in spellings(password.value.as_bytes()) {
+                // A long password is found by its pieces. As a value, the password `password` would hide that word
+                // in every message.
+                if spelling.len() < PIECE_LENGTH {
+                    self.values.push(spelling);
+                } else {
+                    self.pieces.add(&spelling);
+                }
             }
-            None => self.without_distinctive(word),
         }
+        self.arguments.extend(passwords);
     }
 
-    /// Servers and reports cut what they quote, so a long beginning of a value counts as the value.
-    fn without_distinctive(&self, mut rest: &[u8]) -> Vec<u8> {
-        if self.is_empty() {
-            return rest.to_vec();
-        }
-        let mut shown = Vec::new();
-        while !rest.is_empty() {
-            let matches = self.0.iter().filter_map(|value| {
-                let length = value.iter().zip(rest).take_while(|(one, other)| one == other).count();
-                let is_cut = length >= SHORTEST_MASKED && rest[length..].starts_with(CUT_MARK.as_bytes());
-                (is_cut || length >= value.len().clamp(DISTINCTIVE_LENGTH, 3 * DISTINCTIVE_LENGTH))
-                    .then_some(length)
-            });
-            let (part, length) = matches.max().map_or((&rest[..1], 1), |length| (MASK.as_bytes(), length));
-            shown.extend(part);
-            rest = &rest[length..];
-        }
-        shown
+    /// Stops hiding what this text shows anyway: the commands and scenarios that repeat a run need it in order to work.
+    pub fn allow_text(&mut self, public: &str) {
+        self.values.retain(|value| !contains(public.as_bytes(), value) || value.len() < PIECE_LENGTH);
+        self.allow_words(public);
+        let in_urls = passwords::in_urls(public).into_iter().map(|at| public[at].to_owned());
+        self.public_passwords.get_or_insert_default().extend(in_urls);
     }
 
-    /// A writer that hides the distinctive values, also as JSON writes them. Flush it at the end.
-    pub fn hidden_from<W: Write>(&self, sink: W) -> impl Write + use<W> {
-        // Stars inside a number would make JSON invalid.
-        let texts =
-            self.0.iter().filter(|it| it.len() >= DISTINCTIVE_LENGTH && !it.iter().all(u8::is_ascii_digit));
-        let forms = texts.flat_map(|value| [escaped(value), value.clone()]);
-        MaskingWriter { sink, secrets: Secrets(forms.collect()), held: Vec::new() }
+    /// Stops taking the words of this text for pieces of a secret. Whole values stay hidden.
+    pub fn allow_words(&mut self, words: &str) {
+        self.pieces.allow(words.as_bytes());
     }
 
     /// Whether there is nothing to hide.
     pub fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.values.is_empty() && self.arguments.is_empty() && self.public_passwords.is_none()
     }
 
-    /// Hides distinctive values anywhere, and the others where they are a whole string of RESP.
-    pub fn hide(&self, bytes: &mut [u8]) {
-        for value in &self.0 {
-            let head = if value.len() < DISTINCTIVE_LENGTH {
-                format!("${}\r\n", value.len())
-            } else {
-                String::new()
-            };
-            for at in 0..bytes.len() {
-                if bytes[at..].starts_with(value) && bytes[..at].ends_with(head.as_bytes()) {
-                    bytes[at..][..value.len()].fill(b'*');
-                }
+    /// Whether any secret is long enough to be recognised by its pieces.
+    pub fn has_pieces(&self) -> bool {
+        !self.pieces.is_empty()
+    }
+
+    /// The text without the secrets.
+    pub fn masked(&self, text: &str) -> String {
+        self.masked_if_needed(text).into_owned()
+    }
+
+    /// The same, without a copy if the text has no secret.
+    pub fn masked_if_needed<'a>(&self, text: &'a str) -> Cow<'a, str> {
+        let mut places = self.places_of_values(text.as_bytes());
+        places.extend(self.places_of_passwords(text));
+        with_masks(text, places)
+    }
+
+    /// A command or a scenario without the passwords of its programs. All else stays, because a mask would change the
+    /// run.
+    pub fn masked_definition<'a>(&self, text: &'a str) -> Cow<'a, str> {
+        with_masks(text, self.arguments.iter().flat_map(|password| password.places_in(text)).collect())
+    }
+
+    /// An argument or a reply without the secrets. A short value is masked too if it is the whole word.
+    pub fn masked_word(&self, word: &[u8]) -> Vec<u8> {
+        if word.len() >= SHORTEST_MASKED && self.values.iter().any(|value| value == word) {
+            return MASK.into();
+        }
+        replaced(word, self.places_in_bytes(word))
+    }
+
+    /// Puts a star in place of each secret byte of a message, so that all lengths stay valid. Short values are hidden
+    /// where they are a whole string of RESP.
+    pub fn hide(&self, message: &mut [u8]) {
+        let mut places = self.places_in_bytes(message);
+        for value in self.values.iter().filter(|value| value.len() < PIECE_LENGTH) {
+            let head = format!("${}\r\n", value.len());
+            let string = [head.as_bytes(), value].concat();
+            places.extend(occurrences(message, &string).map(|at| at.start + head.len()..at.end));
+        }
+        for place in places {
+            // The line break after a cut value may also be the value's next byte, and RESP needs it.
+            message[place].iter_mut().filter(|byte| !b"\r\n".contains(byte)).for_each(|byte| *byte = b'*');
+        }
+    }
+
+    /// Adds values, and from then on hides the password of any URL.
+    pub fn add_values(&mut self, values: &[Vec<u8>]) {
+        self.public_passwords.get_or_insert_default();
+        for spelling in values.iter().flat_map(|value| spellings(value)) {
+            if !spelling.is_empty() && !self.values.contains(&spelling) {
+                self.pieces.add(&spelling);
+                self.values.push(spelling);
             }
         }
     }
+
+    fn places_in_bytes(&self, bytes: &[u8]) -> Vec<Range<usize>> {
+        let mut places = self.places_of_values(bytes);
+        let mut start = 0;
+        for chunk in bytes.utf8_chunks() {
+            let in_chunk = self.places_of_passwords(chunk.valid());
+            places.extend(in_chunk.into_iter().map(|at| start + at.start..start + at.end));
+            start += chunk.valid().len() + chunk.invalid().len();
+        }
+        places
+    }
+
+    fn places_of_values(&self, text: &[u8]) -> Vec<Range<usize>> {
+        let mut places = Vec::new();
+        for stretch in self.pieces.stretches_in(text) {
+            let is_whole =
+                |value: &Vec<u8>| value.len() >= PIECE_LENGTH && contains(&text[stretch.at.clone()], value);
+            if !stretch.is_public || self.values.iter().any(is_whole) {
+                places.push(stretch.at);
+            }
+        }
+        if !self.values.is_empty() {
+            for mark in CUT_MARKS.iter().flat_map(|mark| occurrences(text, mark.as_bytes())) {
+                places.extend(self.ends_beside(text, mark));
+            }
+        }
+        places
+    }
+
+    /// The beginning of a value before the mark of a cut, and its end after the mark. The mark makes them
+    /// recognisable, although they are shorter than a piece.
+    fn ends_beside(&self, text: &[u8], mark: Range<usize>) -> Vec<Range<usize>> {
+        let mut places = Vec::new();
+        for value in &self.values {
+            for length in SHORTEST_MASKED..PIECE_LENGTH.min(value.len() + 1) {
+                if text[..mark.start].ends_with(&value[..length]) {
+                    places.push(mark.start - length..mark.start);
+                }
+                if text[mark.end..].starts_with(&value[value.len() - length..]) {
+                    places.push(mark.end..mark.end + length);
+                }
+            }
+        }
+        places
+    }
+
+    fn places_of_passwords(&self, text: &str) -> Vec<Range<usize>> {
+        let mut places = Vec::from_iter(self.arguments.iter().flat_map(|password| password.places_in(text)));
+        if let Some(public) = &self.public_passwords {
+            let is_secret = |at: &Range<usize>| !public.iter().any(|it| *it == text[at.clone()]);
+            places.extend(passwords::in_urls(text).into_iter().filter(is_secret));
+        }
+        places
+    }
 }
 
-/// Masks the values in all texts: findings and explanations quote keys and output too.
+/// Masks the secrets in all texts: findings and explanations quote keys and output too.
 pub fn mask_json(value: &mut Value, secrets: &Secrets) {
     match value {
         _ if secrets.is_empty() => {}
-        Value::String(text) => *text = secrets.masked(text),
+        Value::String(text) => {
+            if let Cow::Owned(masked) = secrets.masked_if_needed(text) {
+                *text = masked;
+            }
+        }
         Value::Array(items) => items.iter_mut().for_each(|it| mask_json(it, secrets)),
         Value::Object(fields) => fields.values_mut().for_each(|it| mask_json(it, secrets)),
         _ => {}
     }
 }
 
-struct MaskingWriter<W> {
-    sink: W,
-    secrets: Secrets,
-    /// The last bytes, which may be the beginning of a value.
-    held: Vec<u8>,
-}
-
-impl<W: Write> Write for MaskingWriter<W> {
-    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        let Some(longest) = self.secrets.0.iter().map(Vec::len).max() else { return self.sink.write(bytes) };
-        self.held.extend_from_slice(bytes);
-        if self.held.len() > 16 * longest {
-            self.secrets.hide(&mut self.held);
-            self.sink.write_all(self.held.drain(..self.held.len() - longest).as_slice())?;
-        }
-        Ok(bytes.len())
+/// The ways in which a value may be written.
+fn spellings(value: &[u8]) -> Vec<Vec<u8>> {
+    let mut all = vec![value.to_vec()];
+    let text = String::from_utf8_lossy(value);
+    // A client sends only the password of a URL, and decodes it first.
+    for at in passwords::in_urls(&text) {
+        all.push(percent_decoded(&text[at]).into_bytes());
     }
-
-    fn flush(&mut self) -> io::Result<()> {
-        self.secrets.hide(&mut self.held);
-        self.sink.write_all(&std::mem::take(&mut self.held))?;
-        self.sink.flush()
+    if value.len() >= PIECE_LENGTH {
+        all.push(percent_decoded(&text).into_bytes());
+        all.push(escaped(&text).into_bytes());
     }
+    all.dedup();
+    all
 }
 
 /// As between the quotes of JSON, and of most languages.
-fn escaped(value: &[u8]) -> Vec<u8> {
-    let quoted = Value::from(String::from_utf8_lossy(value)).to_string();
-    quoted.as_bytes()[1..quoted.len() - 1].to_vec()
+fn escaped(text: &str) -> String {
+    let quoted = Value::from(text).to_string();
+    quoted[1..quoted.len() - 1].to_owned()
 }
 
-/// The decoded password in `redis://user:password@host`.
-fn password_of_url(value: &[u8]) -> Option<Vec<u8>> {
-    let login = str::from_utf8(value).ok()?.split_once("://")?.1.rsplit_once('@')?.0;
-    let mut parts = login.split_once(':').map_or(login, |(_, password)| password).split('%');
-    let mut password = Vec::from(parts.next()?);
-    for part in parts {
-        let escape =
-            part.split_at_checked(2).and_then(|(hex, rest)| Some((u8::from_str_radix(hex, 16).ok()?, rest)));
-        let (byte, rest) = escape.unwrap_or((b'%', part));
-        password.push(byte);
-        password.extend(rest.bytes());
+fn with_masks(text: &str, mut places: Vec<Range<usize>>) -> Cow<'_, str> {
+    if places.is_empty() {
+        return Cow::Borrowed(text);
     }
-    Some(password)
+    // A piece may begin or end inside a character.
+    for place in &mut places {
+        while !text.is_char_boundary(place.start) {
+            place.start -= 1;
+        }
+        while !text.is_char_boundary(place.end) {
+            place.end += 1;
+        }
+    }
+    Cow::Owned(String::from_utf8(replaced(text.as_bytes(), places)).expect("whole characters were replaced"))
+}
+
+/// Places that touch each other get one mask.
+fn replaced(text: &[u8], mut places: Vec<Range<usize>>) -> Vec<u8> {
+    places.shared_sort_by_key(|place| place.start);
+    let mut shown = Vec::new();
+    let mut masked_until = None;
+    for place in places {
+        if masked_until.is_none_or(|end| end < place.start) {
+            shown.extend(&text[masked_until.unwrap_or(0)..place.start]);
+            shown.extend(MASK.as_bytes());
+        }
+        masked_until = masked_until.max(Some(place.end));
+    }
+    shown.extend(&text[masked_until.unwrap_or(0)..]);
+    shown
+}
+
+fn occurrences<'a>(text: &'a [u8], sought: &'a [u8]) -> impl Iterator<Item = Range<usize>> + 'a {
+    memchr::memmem::find_iter(text, sought).map(|start| start..start + sought.len())
+}
+
+fn contains(text: &[u8], sought: &[u8]) -> bool {
+    memchr::memmem::find(text, sought).is_some()
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_beginning_of_a_value_is_masked_where_a_quote_is_cut() {
-        let secrets = Secrets::new(vec!["open sesame".into()]);
-        assert_eq!(secrets.masked("open season, open ses…"), "open season, ***…");
-    }
-
-    #[test]
-    fn a_short_value_is_hidden_only_as_a_whole_string() {
-        let mut message = *b"*3\r\n$1\r\n1\r\n$2\r\n11\r\n$3\r\na@b\r\n";
-        Secrets::new(vec!["1".into(), "".into(), "redis://u:a%40b@n1".into()]).hide(&mut message);
-        assert_eq!(&message, b"*3\r\n$1\r\n*\r\n$2\r\n11\r\n$3\r\n***\r\n");
-    }
-
-    #[test]
-    fn a_value_is_hidden_across_writes_and_in_json() {
-        let mut file = Vec::new();
-        let mut writer = Secrets::new(vec![r#"two"words"#.into()]).hidden_from(&mut file);
-        r#"two"words, two\"words, "#.repeat(50).bytes().for_each(|byte| writer.write_all(&[byte]).unwrap());
-        writer.flush().unwrap();
-        drop(writer);
-        assert_eq!(file, "*********, **********, ".repeat(50).as_bytes());
-    }
-}
+mod tests;

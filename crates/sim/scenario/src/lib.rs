@@ -19,6 +19,8 @@
 //! | `rules` | names of the rules that are switched off |
 //! | `typed` | parses actions that users type, such as `crash n1` |
 //! | `diagnostic`, `code` | errors and warnings, and their output |
+//! | [`passwords`] | recognises passwords in files and in a program's arguments, and hides them in diagnostics |
+//! | [`checksum`] | tells a saved scenario from an edited one |
 //! | `cli_call`, `absent_servers` | the redis-cli calls of an imported script, and the answers of servers that are not simulated |
 //! | `schema`, `reference` | the JSON Schema and the tables of the documentation, from the same table |
 //!
@@ -26,6 +28,7 @@
 //! diagnostics.
 
 mod absent_servers;
+pub mod checksum;
 mod cli_call;
 pub mod code;
 mod diagnostic;
@@ -35,6 +38,7 @@ mod keys;
 mod limits;
 pub mod model;
 mod overrides;
+pub mod passwords;
 mod plan;
 mod read;
 mod redis_conf;
@@ -130,6 +134,9 @@ pub fn check_with_files(
         (!diagnostics.is_full()).then(|| read::scenario(&root, vocabulary, &mut diagnostics))?
     });
     diagnostics.sort();
+    if !diagnostics.is_empty() {
+        passwords::hide(&mut diagnostics, &[]);
+    }
     let scenario = if diagnostics.has_errors() { None } else { scenario };
     debug_assert!(scenario.is_some() || diagnostics.has_errors(), "a scenario was refused without a word");
     (scenario, diagnostics)

@@ -1,5 +1,7 @@
 //! The file of accepted findings, which keeps CI green until something new appears.
 
+mod unmasked_lines;
+
 use std::collections::BTreeSet;
 
 use rcsim_scenario::Span;
@@ -142,10 +144,15 @@ fn accepts(line: &str, id: &str) -> bool {
         let message = String::from_iter(message.chars().take(LONGEST_ID_MESSAGE - "AssertionError: ".len()));
         format!("{head}{}", message.trim_end())
     };
-    match line.strip_suffix('*') {
-        Some(beginning) => id.starts_with(beginning) || bare(id).starts_with(&bare(beginning)),
-        None => bare(line) == bare(id),
-    }
+    let is_beginning = line.ends_with('*');
+    let line = line.strip_suffix('*').unwrap_or(line);
+    let is_same = match is_beginning {
+        true => id.starts_with(line) || bare(id).starts_with(&bare(line)),
+        false => bare(line) == bare(id),
+    };
+    is_same
+        || unmasked_lines::is_form_of(line, id, is_beginning)
+        || unmasked_lines::is_form_of(&bare(line), &bare(id), is_beginning)
 }
 
 #[cfg(test)]

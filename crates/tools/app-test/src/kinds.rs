@@ -8,7 +8,7 @@ use rcsim_protocol::conversation::is_queued;
 use rcsim_protocol::key_hash::digest;
 use rcsim_protocol::{Command, Reply};
 use rcsim_report::requests::HANDSHAKES;
-use rcsim_report::secrets::Secrets;
+use rcsim_report::secrets::{MASK, Secrets};
 use rcsim_scenario::{RequestFilter, RequestMoment};
 
 use crate::fault::RequestTrigger;
@@ -64,11 +64,11 @@ pub(crate) fn calls(sender: &Application) -> impl Iterator<Item = Call<'_>> {
 }
 
 /// The kinds of a host in the order of their first request, each with the calls that have run.
-pub(crate) fn group<'a>(application: &'a Application, secrets: &Secrets) -> Vec<(Kind, Vec<Call<'a>>)> {
+pub(crate) fn group(application: &Application) -> Vec<(Kind, Vec<Call<'_>>)> {
     let mut kinds = Vec::new();
     let mut indexes = BTreeMap::new();
     for call in calls(application).filter(Call::has_result) {
-        let Some(kind) = call.kind(secrets) else { continue };
+        let Some(kind) = call.kind() else { continue };
         let index = *indexes.entry(kind).or_insert_with_key(|kind: &Kind| {
             kinds.push((kind.clone(), Vec::new()));
             kinds.len() - 1
@@ -175,7 +175,13 @@ impl<'a> Call<'a> {
     }
 
     /// `None` if it is no work of the application.
-    pub(crate) fn kind(&self, secrets: &Secrets) -> Option<Kind> {
+    pub(crate) fn kind(&self) -> Option<Kind> {
+        self.masked_kind(&Secrets::default())
+    }
+
+    /// Its kind for a report or a saved scenario. Several kinds may become the same one, so the search uses
+    /// [`Call::kind`].
+    pub(crate) fn masked_kind(&self, secrets: &Secrets) -> Option<Kind> {
         let text = |word: &[u8]| String::from_utf8_lossy(word).into_owned();
         if !self.has_kind() {
             return None;
@@ -183,6 +189,8 @@ impl<'a> Call<'a> {
         let key = self.subject();
         let name = text(self.command.name()).to_ascii_uppercase();
         let body = match name.starts_with("EVAL") || name.starts_with("FCALL") {
+            // A script is known by its hash, whereas the name of a function is the program's own text.
+            true if name.starts_with("FCALL") => secrets.masked(&text(self.command.word(1)?)),
             true => text(self.command.word(1)?),
             false => {
                 let mut names =
@@ -197,7 +205,7 @@ impl<'a> Call<'a> {
 
     /// The trigger that selects it in a further run.
     pub(crate) fn trigger(&self, moment: RequestMoment) -> Option<RequestTrigger> {
-        let kind = self.kind(&Secrets::default())?;
+        let kind = self.kind()?;
         Some(kind.trigger(self.sender, self.request.number, moment, false))
     }
 
@@ -256,7 +264,8 @@ impl Kind {
 
     /// The hash of its script or the name of its function.
     fn script(&self) -> Option<&str> {
-        (self.name.starts_with("EVALSHA") || self.name.starts_with("FCALL")).then_some(&self.body)
+        let is_named = self.name.starts_with("EVALSHA") || self.name.starts_with("FCALL");
+        (is_named && !self.body.contains(MASK)).then_some(&self.body)
     }
 
     fn is_matched_by(&self, call: &Call<'_>) -> bool {

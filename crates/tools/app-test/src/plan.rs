@@ -19,6 +19,7 @@ mod saved;
 use std::collections::BTreeSet;
 use std::sync::OnceLock;
 
+use rcsim_observe::circumstances::Circumstances;
 use rcsim_observe::summary::NodeSummary;
 use rcsim_observe::{Application, Summary};
 use rcsim_protocol::key_hash::mix;
@@ -71,6 +72,7 @@ pub enum Backend {
 pub struct Search {
     base: Scenario,
     backend: Backend,
+    secrets: Secrets,
     /// As they were in the run without faults.
     applications: Vec<Application>,
     /// It is made by the first run that needs it.
@@ -106,8 +108,7 @@ impl Search {
     /// `calm` is the run of `base`, which has no faults. `None` if no application has sent a request in it.
     pub fn plan(base: &Scenario, calm: &Summary, abilities: &Abilities) -> Option<Search> {
         let applications = calm.judgement().applications();
-        let secrets = Secrets::of(calm);
-        let groups = Vec::from_iter(applications.iter().map(|it| kinds::group(it, &secrets)));
+        let groups = Vec::from_iter(applications.iter().map(kinds::group));
         let calls = Vec::from_iter(groups.iter().flatten().flat_map(|(_, calls)| calls));
         let mut search = Search::without_injections(base, calm, abilities.backend);
         search.base.until = time_limit(calm, &calls)?.max(base.until);
@@ -119,7 +120,9 @@ impl Search {
                 for fault in Fault::ALL {
                     singles.extend(surroundings.aim(fault, search.kinds.len(), calls));
                 }
-                search.add_kind(SentKind { application: index, kind: kind.clone(), requests: calls.len() });
+                let label = search.label(&calls[0], kind, calm);
+                search.outline.kinds.push(label);
+                search.kinds.push(SentKind { application: index, kind: kind.clone(), requests: calls.len() });
             }
         }
         singles.shared_sort_by_key(|it| (it.fault > Fault::Crash, !it.is_first, it.fault, it.kind));
@@ -173,6 +176,7 @@ impl Search {
         Search {
             base: Scenario { seed: Some(calm.seed), ..base.clone() },
             backend,
+            secrets: Secrets::of(calm),
             applications: calm.judgement().applications().to_vec(),
             baseline: OnceLock::new(),
             flakiness: Flakiness::default(),
@@ -184,18 +188,27 @@ impl Search {
         }
     }
 
-    fn add_kind(&mut self, sent: SentKind) {
-        let label = match self.applications.len() {
-            1 => sent.kind.label(),
-            _ => format!("{}: {}", self.applications[sent.application].name, sent.kind.label()),
-        };
-        self.outline.kinds.push(label);
-        self.kinds.push(sent);
+    /// The name of a kind in the report.
+    fn label(&self, first: &Call<'_>, kind: &Kind, calm: &Summary) -> String {
+        let masked = first.masked_kind(&self.secrets).expect("the call has a kind");
+        let mut label = masked.label();
+        if masked != *kind {
+            // Without their variables, the rows of several masked keys would look the same.
+            let variables = variables_in(first.subject().unwrap_or_default(), calm);
+            label.extend(variables.iter().map(|name| format!(" (${name})")));
+        }
+        match self.applications.len() {
+            1 => label,
+            _ => format!("{}: {label}", first.sender.name),
+        }
     }
 
     fn trigger(&self, aimed: &AimedFault) -> RequestTrigger {
-        let SentKind { application, kind, .. } = &self.kinds[aimed.kind];
-        let application = &self.applications[*application];
+        let application = &self.applications[self.kinds[aimed.kind].application];
+        // A finding's scenario is shared, so its trigger has the masked pattern. It counts all requests that match this
+        // wider pattern, and so selects the same one.
+        let call = kinds::calls(application).find(|call| call.request.number == aimed.request);
+        let kind = call.and_then(|call| call.masked_kind(&self.secrets)).expect("a fault is aimed at a call");
         let counts_only_writes = aimed.fault == Fault::WriteLost;
         let mut trigger = kind.trigger(application, aimed.request, aimed.fault.moment(), counts_only_writes);
         if self.applications.len() > 1 {
@@ -203,6 +216,16 @@ impl Search {
         }
         trigger
     }
+}
+
+/// The names of the inherited variables whose values are in a key.
+fn variables_in(key: &[u8], calm: &Summary) -> Vec<String> {
+    let mut names = Circumstances::of(calm).inherited_variables.clone();
+    names.retain(|name| {
+        let value = std::env::var_os(name).unwrap_or_default().into_encoded_bytes();
+        Secrets::new(vec![value]).masked_word(key) != key
+    });
+    names
 }
 
 /// The `until` of the runs before their faults add to it; `None` if there is no request.

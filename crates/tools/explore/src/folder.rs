@@ -25,10 +25,13 @@ use std::sync::Arc;
 
 use rcsim_process_api::Launcher;
 use rcsim_protocol::SharedSort;
+use rcsim_report::secrets::outgoing;
 use rcsim_report::shell;
+use rcsim_scenario::checksum;
 use thiserror::Error;
 
 use crate::gate::{Change, ChangeKind, Conclusion, EVIDENCE_FILE};
+use crate::injections::SearchFolder;
 use crate::limited::{read_results, read_text};
 use crate::outcome::SeedResult;
 use crate::patch::PATCH_FILE;
@@ -78,6 +81,9 @@ pub enum FolderError {
     /// The folder has no sweep, but a file or folder with a name that a sweep uses.
     #[error("{} already exists, and the sweep would overwrite it; choose another folder", .0.display())]
     InTheWay(PathBuf),
+    /// The folder has the results of `rcsim test`, and `merge` would read only one of two results.
+    #[error("{} has a search of `rcsim test`; choose another folder", .0.display())]
+    HasSearch(PathBuf),
     /// Another process is writing to the folder.
     #[error(
         "another rcsim process is working on the sweep in {path}: wait until it ends, or stop it; \
@@ -201,12 +207,20 @@ impl Folder {
         .map(|name| path.join(name))
     }
 
+    /// Whether a sweep has begun in the folder at `path`.
+    pub fn has_sweep(path: &Path) -> bool {
+        path.join(SWEEP).exists()
+    }
+
     /// Creates the folder for a new sweep, and locks it.
     ///
     /// # Errors
     /// The folder already contains a sweep or other files of the same names, or cannot be written.
     pub fn create(path: &Path, description: &SweepDefinition) -> Result<Folder, FolderError> {
-        let scenario = description.scenario.to_json();
+        if SearchFolder::file_in(path).exists() {
+            return Err(FolderError::HasSearch(path.to_owned()));
+        }
+        let scenario = outgoing::definition(&description.scenario.to_json()).into_owned();
         // A sweep that was killed in this function has left its scenario and empty files.
         let is_in_the_way = |own: &PathBuf| match fs::read_dir(own) {
             Ok(mut entries) => entries.next().is_some(),
@@ -393,7 +407,7 @@ impl Folder {
             let Some(scenario) = change.scenario() else { continue };
             let path = Folder::change_path(self.path(), change);
             make(&folder)?;
-            write(&path, &scenario.to_json())?;
+            save_scenario(&path, &scenario.to_json())?;
             current.push(path);
         }
         let kinds =
@@ -426,12 +440,18 @@ impl Folder {
         let mut seeds = Vec::new();
         self.read(&mut |outcome| seeds.push(outcome.seed))?;
         seeds.retain(|seed| self.scenario_path(*seed).is_file());
-        seeds.into_iter().try_for_each(|seed| other.keep_scenario(seed, &read(&self.scenario_path(seed))?))
+        if !seeds.is_empty() {
+            make(&other.path().join(FAILURES))?;
+        }
+        // A copy keeps its checksum, and so stays edited if it was.
+        seeds
+            .into_iter()
+            .try_for_each(|seed| write(&other.scenario_path(seed), &read(&self.scenario_path(seed))?))
     }
 
     fn keep_scenario(&self, seed: u64, scenario: &str) -> Result<(), FolderError> {
         make(&self.path().join(FAILURES))?;
-        write(&self.scenario_path(seed), scenario)
+        save_scenario(&self.scenario_path(seed), scenario)
     }
 
     fn scenario_path(&self, seed: u64) -> PathBuf {
@@ -522,13 +542,28 @@ fn make(path: &Path) -> Result<(), FolderError> {
     fs::create_dir_all(path).map_err(|error| io("make", path, &error))
 }
 
-/// Removes the files `PREFIX-NUMBER.json` that are not `current`. Any other file is the user's, such as a shrunk scenario.
+/// Writes a scenario that a report names. If somebody has edited the one at this path, that gets another name.
+fn save_scenario(path: &Path, scenario: &str) -> Result<(), FolderError> {
+    let scenario = outgoing::definition(scenario);
+    let is_replaceable = |old: String| checksum::is_unedited(&old) || checksum::is_same_text(&old, &scenario);
+    if path.exists() && !read_text(path).is_ok_and(is_replaceable) {
+        let mut aside = path.to_owned();
+        while aside.exists() {
+            aside = with_suffix(&aside.with_extension(""), "-edited.json");
+        }
+        fs::rename(path, &aside).map_err(|error| io("move", path, &error))?;
+    }
+    write(path, &checksum::with_checksum(&scenario))
+}
+
+/// Removes the unedited files `PREFIX-NUMBER.json` that are not `current`. Any other file is the user's, such as a shrunk
+/// scenario.
 fn remove_outdated(folder: &Path, prefixes: &[&str], current: &[PathBuf]) -> Result<(), FolderError> {
     for path in fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path()) {
         let parts = path.file_name().and_then(|name| name.to_str()?.strip_suffix(".json")?.rsplit_once('-'));
         let is_own =
             parts.is_some_and(|(prefix, number)| prefixes.contains(&prefix) && number.parse::<u64>().is_ok());
-        if is_own && !current.contains(&path) {
+        if is_own && !current.contains(&path) && read_text(&path).is_ok_and(|it| checksum::is_unedited(&it)) {
             fs::remove_file(&path).map_err(|error| io("remove", &path, &error))?;
         }
     }

@@ -4,6 +4,7 @@
 use std::path::Path;
 
 use rcsim_protocol::settings::Release;
+use rcsim_report::secrets::outgoing;
 use rcsim_runner::{KnownWeaknesses, Steering};
 use rcsim_scenario::{Scenario, Severity};
 use serde::Deserialize;
@@ -141,7 +142,7 @@ impl SweepDefinition {
             value["format"] = FORMAT_WITH_UNTIL.into();
             value["until-ns"] = until_ns.into();
         }
-        format!("{value:#}")
+        format!("{:#}", outgoing::json_definition(value))
     }
 
     /// Reads the two files of a folder.

@@ -186,6 +186,13 @@ pub fn one_file(modules: &[(&str, &str)], embedded: &[(&str, &[u8])], packing: P
     page.replace("</body>", &format!("{data}<script>\n{START}</script>\n</body>"))
 }
 
+/// The text with which every page of [`one_file`] begins, up to its title.
+pub fn beginning() -> &'static str {
+    let page = FILES[0].text;
+    let end = page.find("</title>").expect("the page has a title");
+    &page[..end]
+}
+
 /// Data as an element that no byte of them can end.
 fn element(name: &str, bytes: &[u8], packing: Packing) -> String {
     let text = BASE64.encode(deflated(bytes, packing));

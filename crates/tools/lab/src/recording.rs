@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 use rcsim_explain::NodeStates;
 use rcsim_observe::{BinaryReport, DetailKinds, Details, Observer, Operation, Record, Summary, WorldView};
-use rcsim_report::secrets::Secrets;
+use rcsim_report::secrets::{Secrets, outgoing};
 use rcsim_scenario::Scenario;
 use serde_json::{Value, json};
 
@@ -173,7 +173,9 @@ impl Recording {
         let mut why = answers(&run, told["lines"].as_array().map(Vec::as_slice).unwrap_or_default());
         let secrets = Secrets::of(&run.summary);
         [&mut told, &mut why].into_iter().for_each(|it| rcsim_report::secrets::mask_json(it, &secrets));
-        rcsim_report::secrets::outgoing::json(&mut packets);
+        outgoing::json(&mut packets);
+        outgoing::json(&mut start["recorded"]);
+        let start = outgoing::json_definition(start);
         let data = object_of([("start", start), ("why", why), ("packets", packets), ("run", told)]);
         let engine = include_str!("../page/recorded.js");
         page::one_file(&[("engine.js", engine)], &[("run", &to_bytes(&data))], Packing::Quick)

@@ -35,6 +35,11 @@ pub trait TraceFile: Observer {
     fn finish(&mut self, summary: &Summary) -> io::Result<()>;
 }
 
+/// Whether a file that begins with these bytes is a trace of rcsim, and not the recording of a real system.
+pub fn is_own_file(beginning: &[u8]) -> bool {
+    capture::is_own_file(beginning) || perfetto::is_own_file(beginning)
+}
+
 /// Begins a Perfetto trace, which shows the title and the clients, or else a packet capture.
 ///
 /// This function is not generic, because the command's crate would then compile the writers without optimisation.
@@ -47,7 +52,7 @@ pub fn begin(
     secrets: Secrets,
 ) -> Box<dyn TraceFile> {
     match format {
-        TraceFormat::Perfetto => Box::new(PerfettoTrace::new(secrets.hidden_from(file), title, clients)),
+        TraceFormat::Perfetto => Box::new(PerfettoTrace::new(file, title, clients, secrets)),
         _ => Box::new(PacketCapture::new(file, format, secrets)),
     }
 }

@@ -29,7 +29,9 @@ use rcsim_protocol::bus::MessageKind;
 use self::ending::FaultTimes;
 use self::node::NodeTracks;
 use self::tracks::{Track, TrackWriter};
+use crate::Secrets;
 use crate::TraceFile;
+pub(crate) use tracks::is_own_file;
 
 /// The interval of the counters.
 const SAMPLE_NS: u64 = 100_000_000;
@@ -70,8 +72,8 @@ struct ClientTracks {
 
 impl<W: Write> PerfettoTrace<W> {
     /// A trace of the run with this title and these clients.
-    pub fn new(sink: W, title: &str, clients: Vec<String>) -> PerfettoTrace<W> {
-        let mut writer = TrackWriter::new(sink);
+    pub fn new(sink: W, title: &str, clients: Vec<String>, secrets: Secrets) -> PerfettoTrace<W> {
+        let mut writer = TrackWriter::new(sink, secrets);
         let run = writer.track(None, 0, title);
         PerfettoTrace {
             writer,

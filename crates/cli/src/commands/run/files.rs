@@ -10,7 +10,7 @@ use rcsim_trace::TraceFormat;
 
 use super::{RunResult, RunSetup};
 use crate::exit::CommandError;
-use crate::output::destination::Destination;
+use crate::output::destination::{Destination, OutputKind};
 use crate::output::kept_files::KeptFiles;
 use crate::output::log_folder::LogFolder;
 use crate::output::reproduction;
@@ -36,17 +36,10 @@ impl OutputFiles {
     /// Opens every output that the command line names.
     pub(super) fn open(setup: &RunSetup<'_>) -> Result<OutputFiles, CommandError> {
         let RunSetup { arguments, scenario, terminal, .. } = setup;
-        let logs = arguments
-            .logs
-            .as_deref()
-            .map(|path| LogFolder::create(path, &scenario.node_names()))
-            .transpose()?;
-        let kept =
-            arguments.keep_files.as_deref().map(|path| KeptFiles::collect(path, scenario)).transpose()?;
         let mut event_files = Vec::new();
         let mut streamed = Vec::new();
         for path in &arguments.trace {
-            let destination = Destination::open(path)?;
+            let destination = Destination::open(path, OutputKind::Trace)?;
             match TraceFormat::of(path) {
                 TraceFormat::Ndjson => event_files.push(destination),
                 format => streamed.push((destination, format)),
@@ -58,8 +51,16 @@ impl OutputFiles {
                 ));
             }
         }
-        let history = arguments.history.as_deref().map(Destination::open).transpose()?;
-        let page = arguments.html.as_deref().map(Destination::open).transpose()?;
+        let history = Destination::open_if_named(arguments.history.as_deref(), OutputKind::History)?;
+        let page = Destination::open_if_named(arguments.html.as_deref(), OutputKind::Page)?;
+        // These come last, because they create folders, and a refusal must change nothing.
+        let logs = arguments
+            .logs
+            .as_deref()
+            .map(|path| LogFolder::create(path, &scenario.node_names()))
+            .transpose()?;
+        let kept =
+            arguments.keep_files.as_deref().map(|path| KeptFiles::collect(path, scenario)).transpose()?;
         Ok(OutputFiles { logs, kept, event_files, streamed, history, page })
     }
 
@@ -82,7 +83,7 @@ impl OutputFiles {
                 terminal.note(&format!("the logs and files of the servers are in {}", logs.path().display()));
             }
         }
-        if let (Err(_), Some(kept)) = (ran, &self.kept) {
+        if let (Err(_), Some(kept)) = (ran, &mut self.kept) {
             kept.save_after_error(terminal);
         }
         Ok(())
@@ -93,7 +94,7 @@ impl OutputFiles {
         let recording = result.recording.take();
         let RunResult { summary, binaries, wall_ms, .. } = &*result;
         for file in self.event_files {
-            file.write_trace(&setup.scenario, &|sink| write_ndjson(sink, summary, binaries, *wall_ms))?;
+            file.write_lines(&|sink| write_ndjson(sink, summary, binaries, *wall_ms))?;
         }
         if setup.arguments.requests || self.history.is_some() {
             RunRequests::of(summary).omissions().iter().for_each(|it| setup.terminal.warning(it));
@@ -117,7 +118,7 @@ fn write_history(history: Destination, setup: &RunSetup<'_>, summary: &Summary) 
             .warning("EDN has only the simulated clients; for your program's requests, name a .jsonl file");
     }
     let write = if is_edn { write_history_edn } else { write_history_lines };
-    history.write_trace(&setup.scenario, &|sink| write(sink, summary))
+    history.write_lines(&|sink| write(sink, summary))
 }
 
 fn write_page(

@@ -25,7 +25,7 @@ pub(super) fn print(
     match setup.arguments.format {
         RunFormat::Human => print_text(setup, result, go_on)?,
         RunFormat::Json => print_json(setup, &result, go_on)?,
-        RunFormat::Ndjson => setup.terminal.trace(&setup.scenario, &|sink| {
+        RunFormat::Ndjson => setup.terminal.trace(&|sink| {
             write_events(sink, &result.summary)?;
             writeln!(sink, "{}", summary_object(&result, go_on))
         })?,

@@ -5,7 +5,7 @@ use std::path::Path;
 use rcsim_gateway::Gateway;
 
 use crate::exit::CommandError;
-use crate::output::destination::Destination;
+use crate::output::destination::{Destination, OutputKind};
 
 /// A file that is written once the cluster can be used.
 pub(super) struct PortsFile(Option<Destination>);
@@ -13,7 +13,7 @@ pub(super) struct PortsFile(Option<Destination>);
 impl PortsFile {
     /// Removes the file of an earlier cluster, so that no program reads its ports.
     pub(super) fn new(path: Option<&Path>) -> Result<PortsFile, CommandError> {
-        let file = path.map(Destination::open).transpose()?;
+        let file = Destination::open_if_named(path, OutputKind::Ports)?;
         file.iter().try_for_each(Destination::remove_old)?;
         Ok(PortsFile(file))
     }

@@ -2,9 +2,11 @@
 
 use std::path::{Path, PathBuf};
 
-use rcsim_app_test::{Accepted, FailOn, Outline, Report, Results, RunLimit};
+use rcsim_app_test::{Accepted, FailOn, Finding, Outline, Report, Results, RunLimit};
 use rcsim_processes::FAILURES_FOLDER;
+use rcsim_report::secrets::outgoing;
 use rcsim_report::shell;
+use rcsim_scenario::checksum;
 
 use super::add_whole_runs;
 use super::page::{Page, Rerun};
@@ -13,7 +15,7 @@ use crate::input::arguments::{ExploreFormat, MergeArguments, TestArguments};
 use crate::input::source;
 use crate::interrupt;
 use crate::output::checks;
-use crate::output::destination::Destination;
+use crate::output::destination::{Destination, OutputKind};
 use crate::output::terminal::{Ansi, Terminal};
 
 /// The options that `test` and `merge` have for their output.
@@ -86,9 +88,12 @@ impl ExpectedFile {
             && let Ok(earlier) = std::fs::read_to_string(path)
             && Accepted::is_written_by_rcsim(&earlier)
         {
-            return Ok(ExpectedFile { destination: Destination::open(path)?, earlier });
+            return Ok(ExpectedFile {
+                destination: Destination::open(path, OutputKind::AcceptedFindings)?,
+                earlier,
+            });
         }
-        Ok(ExpectedFile { destination: Destination::open_new(path)?, earlier: String::new() })
+        Ok(ExpectedFile { destination: Destination::open(path, OutputKind::New)?, earlier: String::new() })
     }
 
     fn write(self, report: &Report<'_>, limit: Option<RunLimit>) -> Result<(), CommandError> {
@@ -112,7 +117,7 @@ impl Output {
                 .to_accept
                 .map(|path| ExpectedFile::open(path, options.is_resumed))
                 .transpose()?,
-            page: options.page.map(Destination::open).transpose()?,
+            page: Destination::open_if_named(options.page, OutputKind::Page)?,
             failures: options.folder.map_or(FAILURES_FOLDER.into(), |folder| folder.join("failures")),
         })
     }
@@ -139,16 +144,19 @@ impl Output {
         let mut written = Ok(());
         // The scenario of a repeat is the user's input, and has been saved before.
         for finding in report.findings.iter_mut().filter(|it| !it.is_accepted && !outline.is_repeat()) {
-            let path = self.failures.join(&finding.file_name);
+            let path = match save_finding(&self.failures, finding) {
+                Ok(path) => path,
+                Err(error) => {
+                    written = Err(error);
+                    continue;
+                }
+            };
             let mut repeat = repeat.to_vec();
             if finding.failure.needs_whole_run {
                 add_whole_runs(&mut repeat);
             }
             let words = repeat.into_iter().map(|word| word.unwrap_or_else(|| path.display().to_string()));
-            match Destination::for_scenario(&path).and_then(|file| file.write(&finding.failure.scenario)) {
-                Ok(()) => finding.command = shell::command(&Vec::from_iter(words)),
-                Err(error) => written = Err(error),
-            }
+            finding.command = shell::command(&Vec::from_iter(words));
         }
         let program = Vec::from_iter(repeat.iter().flatten().skip_while(|word| *word != "--"));
         let title = format!("rcsim test {}", shell::command(&program));
@@ -176,4 +184,24 @@ impl Output {
         }
         written.map(|()| exit)
     }
+}
+
+/// Saves the scenario of a finding, and returns its path. A file with another scenario stays, because somebody may have
+/// edited it, and an earlier report may name it in its repeat command. The finding then gets another name.
+fn save_finding(folder: &Path, finding: &mut Finding<'_>) -> Result<PathBuf, CommandError> {
+    let scenario = outgoing::definition(&finding.failure.scenario);
+    let stem = finding.file_name.trim_end_matches(".json").to_owned();
+    let mut path = folder.join(&finding.file_name);
+    for number in 2_u32.. {
+        if path.symlink_metadata().is_err() {
+            Destination::open(&path, OutputKind::New)?.write_scenario(&scenario)?;
+            break;
+        }
+        if std::fs::read_to_string(&path).is_ok_and(|there| checksum::is_same_text(&there, &scenario)) {
+            break;
+        }
+        finding.file_name = format!("{stem}-{number}.json");
+        path = folder.join(&finding.file_name);
+    }
+    Ok(path)
 }

@@ -15,7 +15,7 @@ use crate::input::programs;
 use crate::input::servers::OpenBinaries;
 use crate::input::source::ScenarioSource;
 use crate::interrupt;
-use crate::output::destination::Destination;
+use crate::output::destination::{Destination, OutputKind};
 use crate::output::progress::Spinner;
 use crate::output::terminal::Terminal;
 
@@ -76,7 +76,8 @@ impl Page<'_> {
             }
             return missing("the --budget was used up, so add --html FILE to the repeat command");
         };
-        Destination::open(&self.file.path().with_file_name(&folder).join(&name))?.write(&page)?;
+        Destination::open(&self.file.path().with_file_name(&folder).join(&name), OutputKind::Page)?
+            .write(&page)?;
         Ok(Replay::Page(format!("{}/{}", in_url(folder.as_encoded_bytes()), name.display())))
     }
 }

@@ -18,7 +18,7 @@ use super::{GoOn, Venue, around_file, default_source, standalone};
 use crate::commands::serve;
 use crate::exit::{CommandError, Exit};
 use crate::input::arguments::{ProgramArguments, TestArguments};
-use crate::input::{program_inputs, source};
+use crate::input::{program_inputs, secrets, source};
 use crate::output::terminal::Terminal;
 use crate::stopwatch::Stopwatch;
 use crate::{file_limit, interrupt};
@@ -74,7 +74,7 @@ impl<'a> RealTime<'a> {
             terminal.note(serve::compose_cluster::NOTE);
         }
         program_inputs::protect_words(&arguments.program.words)?;
-        program_inputs::hide_secrets(&scenario, &arguments.program.variables);
+        secrets::hide_in_real_time(&scenario, &arguments.program)?;
         file_limit::raise();
         Ok(RealTime {
             arguments,

@@ -12,7 +12,7 @@ const DEPRECATED: &str = "Deprecated";
 /// Each heading with the long names of its options, both in the order of the help.
 const HEADINGS: [(&str, &[&str]); 11] = [
     ("Scenario", &["set", "until", "swarm", "without"]),
-    ("Output", &["format", "out", "html", "trace", "history", "requests"]),
+    ("Output", &["format", "out", "force", "html", "trace", "history", "requests"]),
     ("Verdict", &["known-weaknesses", "require-judged", "twice"]),
     (PROGRAM, &["port", "env", "keep-files", "default-faults", "allow-exec"]),
     ("Server binaries", &["server", "other-server", "logs", "debug-at", "include-bug"]),

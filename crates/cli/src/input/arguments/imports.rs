@@ -7,6 +7,7 @@ use rcsim_logs::time::WrittenTime;
 use rcsim_scenario::Span;
 
 use super::ComposeArguments;
+use super::ScenarioOutput;
 
 /// The kinds of files that can be imported.
 #[derive(Clone, Debug, Subcommand)]
@@ -33,9 +34,8 @@ Examples:
 pub(crate) struct FuzzerArguments {
     /// The scenario file; `-` for standard input
     pub(crate) file: PathBuf,
-    /// Write the scenario to this file instead of printing it
-    #[arg(short, long, value_name = "FILE")]
-    pub(crate) out: Option<PathBuf>,
+    #[command(flatten)]
+    pub(crate) out: ScenarioOutput,
 }
 
 #[derive(Clone, Debug, Args)]
@@ -43,9 +43,8 @@ pub(crate) struct NodesArguments {
     /// Any input of `rcsim doctor`, such as CLUSTER NODES of one or several nodes; `-` for standard input
     #[arg(required = true)]
     pub(crate) files: Vec<String>,
-    /// Write the scenario to this file instead of printing it
-    #[arg(short, long, value_name = "FILE")]
-    pub(crate) out: Option<PathBuf>,
+    #[command(flatten)]
+    pub(crate) out: ScenarioOutput,
 }
 
 #[derive(Clone, Debug, Args)]
@@ -53,9 +52,8 @@ pub(crate) struct LogsArguments {
     /// Log files of redis-server or valkey-server, including rotated files; `-` for standard input
     #[arg(required = true)]
     pub(crate) files: Vec<PathBuf>,
-    /// Write the scenario to this file
-    #[arg(short, long, value_name = "FILE")]
-    pub(crate) out: Option<PathBuf>,
+    #[command(flatten)]
+    pub(crate) out: ScenarioOutput,
     /// The output format
     #[arg(long, value_enum, default_value_t)]
     pub(crate) format: LogsFormat,

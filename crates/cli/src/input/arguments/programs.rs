@@ -9,7 +9,7 @@ pub(crate) struct ProgramArguments {
     #[arg(long)]
     pub(crate) allow_exec: bool,
     /// Pass this environment variable on to PROGRAM; repeatable. Its value is not stored, and is masked in
-    /// reports, JSON and sweeps if it has 8 bytes or more
+    /// all outputs if it has 8 bytes or more
     #[arg(long = "env", value_name = "NAME", value_parser = variable_name, requires = "words")]
     pub(crate) variables: Vec<String>,
     /// Put the nodes on 127.0.0.1, from this port on, where a project expects its local cluster

@@ -9,6 +9,7 @@ use rcsim_explore::{Shard, cores};
 use rcsim_protocol::Rule;
 use rcsim_scenario::Span;
 
+use super::ScenarioOutput;
 use super::values::finding;
 use super::{
     BuildArguments, KnownWeaknessMode, ProgramArguments, ScenarioArguments, ServerArguments, ServerChoice,
@@ -300,9 +301,8 @@ pub(crate) struct ShrinkArguments {
     /// Stop shrinking after this many runs
     #[arg(long, value_name = "N", default_value = "5000")]
     pub(crate) runs: u64,
-    /// Write the scenario to this file instead of printing it
-    #[arg(short, long, value_name = "FILE")]
-    pub(crate) out: Option<PathBuf>,
+    #[command(flatten)]
+    pub(crate) out: ScenarioOutput,
     /// Whether known weaknesses of real servers fail a run
     #[arg(long, value_enum, default_value_t, value_name = "ANSWER")]
     pub(crate) known_weaknesses: KnownWeaknessMode,
@@ -357,9 +357,8 @@ pub(crate) struct AblateArguments {
     pub(crate) seeds: u64,
     #[command(flatten)]
     pub(crate) parallel: Parallelism,
-    /// Also write the shrunk scenario that shows the failure to this file
-    #[arg(short, long, value_name = "FILE")]
-    pub(crate) out: Option<PathBuf>,
+    #[command(flatten)]
+    pub(crate) out: ScenarioOutput,
     /// The output format: text, table rows, or one JSON object per safeguard
     #[arg(long, value_enum, default_value_t)]
     pub(crate) format: AblateFormat,

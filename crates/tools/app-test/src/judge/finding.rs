@@ -2,6 +2,7 @@
 
 use rcsim_observe::program_failure::{ProgramFailure, TestRunner};
 use rcsim_report::requests::{RunRequests, around_fault};
+use rcsim_report::secrets::outgoing;
 
 use super::errors::{defeats, occasion};
 use super::facts::{Evidence, Facts};
@@ -42,10 +43,12 @@ pub(super) fn failure<'a>(rule: &Rule, record: &Record<'a>, facts: &mut Facts<'_
         full_test: quoted.and_then(|it| names::full_test_name(it, &record.secrets)),
         line: quoted.map(|it| shown(&quote(it))).or(harm.clone()).unwrap_or_default(),
         harm,
-        place: quoted.and_then(|it| it.place.as_deref()).map(|place| record.secrets.masked(place)),
+        place: quoted
+            .and_then(|it| it.place.as_deref())
+            .map(|place| record.secrets.masked(names::in_project(place))),
         requests: request_lines(record, &evidence),
         evidence: Some(record.secrets.masked(&sentence(&evidence))),
-        scenario: record.run.scenario.to_json(),
+        scenario: outgoing::definition(&record.run.scenario.to_json()).into_owned(),
         needs_whole_run: false,
         keeps_writes: false,
         is_unchecked: false,

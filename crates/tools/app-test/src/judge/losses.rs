@@ -7,7 +7,6 @@ use rcsim_observe::summary::Millis;
 use rcsim_observe::{LoggedRequest, Summary};
 use rcsim_protocol::conversation::{Rejection, may_block};
 use rcsim_protocol::{Command, Reply, Slot, key_slot};
-use rcsim_report::secrets::Secrets;
 use rcsim_scenario::ActionKind;
 
 use super::attempts::{is_cut, is_unanswered, slot_of};
@@ -153,7 +152,7 @@ fn common_length(calls: &[&Call<'_>], calm: &[&Call<'_>]) -> usize {
         let is_same_request = call.words() == usual.words()
             || !usually_sent.contains(&call.words()) && !sent.contains(&usual.words());
         is_same_request
-            && call.kind(&Secrets::default()) == usual.kind(&Secrets::default())
+            && call.kind() == usual.kind()
             && call.subject() == usual.subject()
             && call.request.received() == usual.request.received()
             && !call.request.received().is_some_and(is_cut_reply)

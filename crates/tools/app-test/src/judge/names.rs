@@ -6,7 +6,7 @@ use std::path::Path;
 use rcsim_observe::program_failure::{FailureKind, ProgramFailure, TestRunner};
 use rcsim_protocol::key_hash::digest;
 use rcsim_report::escape::in_line;
-use rcsim_report::secrets::Secrets;
+use rcsim_report::secrets::{MASK, Secrets};
 
 use super::errors::possible_occasions;
 use super::facts::{Evidence, Fact};
@@ -41,15 +41,18 @@ impl Names {
     pub(super) fn of(rule: &Rule, title: &str, harm: Option<&str>, record: &Record<'_>) -> Names {
         let endings = endings(rule, harm, record).unwrap_or_default();
         let with_title = |ending: &String| match ending.is_empty() {
-            true => as_id(title),
-            false => as_id(&format!("{title}: {ending}")),
+            true => title.to_owned(),
+            false => format!("{title}: {ending}"),
         };
         let mut former_ids = ids_of_graver_outcomes(rule.outcome, record);
-        former_ids.extend(endings.short.iter().map(with_title));
+        former_ids.extend(endings.short.iter().map(|ending| as_former_id(&with_title(ending))));
+        if endings.id.ends_with(MASK) {
+            former_ids.push(as_former_id(&with_title(&endings.id)));
+        }
         Names {
-            id: with_title(&endings.id),
+            id: as_id(&with_title(&endings.id)),
             subject: as_id(&endings.id),
-            group: with_title(&endings.group),
+            group: as_id(&with_title(&endings.group)),
             former_ids,
         }
     }
@@ -74,7 +77,7 @@ pub(super) fn cause(rule: &Rule, evidence: &[Evidence<'_>], record: &Record<'_>)
         record.hit()?
     };
     let fault = record.faults.first()?.column().stored_name();
-    let command = call.kind(&record.secrets)?.command_label();
+    let command = call.masked_kind(&record.secrets)?.command_label();
     Some(format!("{}: {fault}: {}: {command}", rule.name, call.sender.name))
 }
 
@@ -149,7 +152,9 @@ fn ids_of_graver_outcomes(outcome: Outcome, record: &Record<'_>) -> Vec<String> 
     let mut ids = Vec::new();
     if outcome >= Outcome::GaveUp && failures.len() > 1 {
         let later = failures[1..].iter().map(|it| short_name(it, record));
-        ids.extend(later.map(|name| as_id(&format!("gave up in one test, and then another failed: {name}"))));
+        ids.extend(
+            later.map(|name| as_former_id(&format!("gave up in one test, and then another failed: {name}"))),
+        );
     }
     if outcome == Outcome::Depends {
         titles.extend([ON_WRITE, ON_MESSAGE, ON_EXPIRY, ON_TIMING].map(|words| outcome.title(words)));
@@ -164,7 +169,7 @@ fn ids_of_graver_outcomes(outcome: Outcome, record: &Record<'_>) -> Vec<String> 
     }
     let subjects = former_subjects(record);
     for title in titles {
-        ids.extend(subjects.iter().map(|subject| as_id(&format!("{title}: {subject}"))));
+        ids.extend(subjects.iter().map(|subject| as_former_id(&format!("{title}: {subject}"))));
     }
     ids
 }
@@ -213,7 +218,7 @@ fn message_pattern(message: &str, secrets: &Secrets) -> String {
 }
 
 /// A path that is the same in every checkout: relative to the working directory, or else only the file's name.
-fn in_project(path: &str) -> &str {
+pub(super) fn in_project(path: &str) -> &str {
     // Node.js writes a slash before a drive letter.
     let bare = path.trim_start_matches('/');
     if bare == path && !Path::new(path).is_absolute() {
@@ -228,6 +233,13 @@ fn in_project(path: &str) -> &str {
 /// An ID is one line, and must not end in the `*` that stands for any text.
 fn as_id(text: &str) -> String {
     in_line(&Vec::from_iter(text.trim_end_matches('*').split_whitespace()).join(" ")).into_owned()
+}
+
+/// It keeps a mask at its end, where a stored line may still have a piece of the secret.
+fn as_former_id(text: &str) -> String {
+    let Some(start) = text.strip_suffix(MASK) else { return as_id(text) };
+    let gap = if start.ends_with(char::is_whitespace) { " " } else { "" };
+    format!("{}{gap}{MASK}", as_id(start))
 }
 
 #[cfg(test)]

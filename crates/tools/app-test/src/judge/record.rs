@@ -151,7 +151,7 @@ impl<'a> Record<'a> {
 
     /// A call in an ID, as the table of the report has it.
     pub(super) fn label(&self, call: &Call<'_>) -> String {
-        call.kind(&self.secrets).map_or_else(|| self.name(call), |kind| kind.label())
+        call.masked_kind(&self.secrets).map_or_else(|| self.name(call), |kind| kind.label())
     }
 
     /// The scenario of this run without its faults.

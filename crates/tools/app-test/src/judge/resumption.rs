@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use rcsim_protocol::SharedSort;
 use rcsim_protocol::conversation::may_block;
 use rcsim_report::rounded;
-use rcsim_report::secrets::Secrets;
 
 use super::attempts::{Attempts, PROMPT_NS, is_unanswered};
 use super::facts::Evidence;
@@ -34,7 +33,7 @@ pub(super) fn routines(calm: &Attempts<'_>) -> Vec<Routine> {
     let mut routines = Vec::new();
     for sender in calm.applications {
         let add = |kind: Kind, period_ns| Routine { sender: sender.name.clone(), kind, period_ns };
-        for (kind, calls) in kinds::group(sender, &Secrets::default()) {
+        for (kind, calls) in kinds::group(sender) {
             routines.extend(period_ns(&calls, end_ns).map(|ns| add(kind, ns)));
         }
         // A consumer that blocks needs no timer, and shows itself by still waiting at the end.
@@ -44,7 +43,7 @@ pub(super) fn routines(calm: &Attempts<'_>) -> Vec<Routine> {
                 && call.request.ended_ns.is_none_or(|ns| ns + PROMPT_NS >= end_ns)
         };
         let waiting = kinds::calls(sender).filter(waits_to_the_end);
-        routines.extend(waiting.filter_map(|call| Some(add(call.kind(&Secrets::default())?, 0))));
+        routines.extend(waiting.filter_map(|call| Some(add(call.kind()?, 0))));
     }
     routines
 }
@@ -80,9 +79,10 @@ pub(super) fn stopped_routine<'a>(record: &Record<'a>) -> Option<Evidence<'a>> {
 }
 
 fn stopped<'a>(routine: &Routine, record: &Record<'a>) -> Option<Evidence<'a>> {
-    let last = record.attempts.calls.iter().rfind(|call| {
-        call.sender.name == routine.sender && call.kind(&Secrets::default()).as_ref() == Some(&routine.kind)
-    })?;
+    let last =
+        record.attempts.calls.iter().rfind(|call| {
+            call.sender.name == routine.sender && call.kind().as_ref() == Some(&routine.kind)
+        })?;
     let ended_ns = last.request.ended_ns?;
     let idle_ns = record.healthy_time_after_ns(last.sender, ended_ns);
     if idle_ns < RECOVERY_NS.max(3 * routine.period_ns)

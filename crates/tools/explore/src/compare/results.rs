@@ -10,6 +10,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use rcsim_process_api::Launcher;
+use rcsim_report::secrets::outgoing;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use thiserror::Error;
@@ -117,8 +118,9 @@ impl From<StoreError> for ResultsError {
 
 /// What decides the results, apart from the seeds.
 pub(super) fn definition(comparison: &Comparison, version: &str) -> Value {
-    let scenario =
-        |text: String| serde_json::from_str::<Value>(&text).expect("a scenario is written as JSON");
+    let scenario = |text: String| {
+        serde_json::from_str::<Value>(&outgoing::definition(&text)).expect("a scenario is written as JSON")
+    };
     let variants = comparison.variants.iter().map(|variant| scenario(variant.scenario.to_json()));
     let mut definition =
         json!({ "comparison": 1, "version": version, "variants": variants.collect::<Vec<_>>() });
@@ -162,7 +164,7 @@ impl ResultsFile {
         }
         let definition = definition(comparison, version);
         let mut head = definition.clone();
-        head["plan"] = plan(comparison);
+        head["plan"] = outgoing::json_definition(plan(comparison));
         let first_line = head.to_string();
         let whole = whole_lines(&text);
         if whole.is_empty() && !first_line.starts_with(&text) {
@@ -239,7 +241,8 @@ pub(super) fn read(text: &str, definition: &Value, path: &str) -> Result<Compare
     for (index, line) in text.lines().enumerate() {
         let path = path.to_owned();
         let line_number = index + 1;
-        let value: Value = serde_json::from_str(line).unwrap_or_default();
+        // Earlier releases stored a program's passwords, which the definition has masked.
+        let value: Value = serde_json::from_str(&outgoing::definition(line)).unwrap_or_default();
         if value.get("comparison").is_some() && value["binaries"] != definition["binaries"] {
             return Err(ResultsError::OtherServers { path, line: line_number });
         }

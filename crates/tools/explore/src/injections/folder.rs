@@ -5,11 +5,12 @@ use std::path::{Path, PathBuf};
 
 use rcsim_app_test::{InjectionResult, Outline, Results};
 use rcsim_process_api::Launcher;
+use rcsim_report::secrets::outgoing;
 use rcsim_scenario::Scenario;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use crate::folder::{FAILURES, FolderError, io};
+use crate::folder::{FAILURES, Folder, FolderError, io};
 use crate::store::{Layout, OtherVersion, Store, StoreError, whole_lines};
 use crate::stored::decode;
 use crate::{BinaryRecord, EarlierResults, ProgramRecord, VERSION};
@@ -53,10 +54,25 @@ impl SearchFolder {
         outline: &Outline,
         repeat: &[Option<String>],
     ) -> Value {
-        json!({
+        outgoing::json_definition(json!({
             "test": 1, "version": VERSION, "scenario": scenario.to_json(), "binaries": BinaryRecord::list_to_json(binaries),
             "outline": outline.to_json(), "repeat": repeat,
-        })
+        }))
+    }
+
+    /// Checks that a search may use this folder, and changes nothing.
+    ///
+    /// # Errors
+    /// It is a file, or has the results of a sweep. `merge` would read only one of two results in a folder.
+    pub fn check_place(folder: &Path) -> Result<(), String> {
+        let problem = if folder.exists() && !folder.is_dir() {
+            "is a file, and is not overwritten"
+        } else if Folder::has_sweep(folder) {
+            "has a sweep of `rcsim explore`"
+        } else {
+            return Ok(());
+        };
+        Err(format!("{} {problem}; choose another folder", folder.display()))
     }
 
     /// Opens a folder, which may be new, and returns the results that it has.
@@ -68,6 +84,7 @@ impl SearchFolder {
         head: &Value,
         launcher: Option<&dyn Launcher>,
     ) -> Result<(SearchFolder, Results), String> {
+        SearchFolder::check_place(folder)?;
         let path = Self::file_in(folder);
         fs::create_dir_all(folder).map_err(|error| io("write", &path, &error).to_string())?;
         let mut store = Store::lock(folder, LAYOUT, OtherVersion::Refuse).map_err(in_words)?;
@@ -121,7 +138,8 @@ impl SearchFolder {
     /// Whether the folder has a search in which exactly this command has run, and each time to its end.
     pub fn has_whole_runs_of(folder: &Path, words: &[String]) -> bool {
         Stored::read(folder).is_ok_and(|stored| {
-            command_in(&stored.head).into_iter().skip(1).eq(words)
+            let words = outgoing::json_definition(json!(words));
+            command_in(&stored.head).into_iter().skip(1).eq(words.as_array().into_iter().flatten())
                 && Outline::from_json(&stored.head["outline"]).is_some_and(|it| !it.has_early_ends())
         })
     }
@@ -199,8 +217,9 @@ impl Stored {
         };
         let mut lines =
             whole_lines(&text).lines().map(|line| serde_json::from_str::<Value>(line).unwrap_or_default());
-        let mut stored =
-            Stored { head: lines.next().unwrap_or_default(), results: Results::default(), store };
+        // Earlier releases stored the program's passwords, and their head must still equal that of the same command.
+        let head = outgoing::json_definition(lines.next().unwrap_or_default());
+        let mut stored = Stored { head, results: Results::default(), store };
         let count = Outline::from_json(&stored.head["outline"]).ok_or_else(|| damaged(1))?.injection_count();
         for (line, number) in lines.zip(2..) {
             let StoredRun { run: index, result, program } = match decode::<StoredRun>(&line) {

@@ -79,13 +79,14 @@ mod variables;
 use std::collections::BTreeSet;
 
 use litemap::LiteMap;
+use rcsim_scenario::passwords::{self, Passwords};
 use rcsim_scenario::{
     Code, Diagnostic, Diagnostics, PublishedPort, Scenario, SourceText, TextRange, TreeNode, code,
     without_mark,
 };
 
 pub use self::loader::MAIN_FILES;
-use crate::passwords::{self, Passwords, placeholders};
+use crate::passwords::placeholders;
 use crate::yaml::Budget;
 
 /// Access to files and environment variables.

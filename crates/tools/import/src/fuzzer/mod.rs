@@ -70,7 +70,7 @@ pub fn import_fuzzer(text: &str, name: &str) -> (Option<Imported>, Diagnostics) 
         FuzzerImport { diagnostics: Diagnostics::new(vec![source]), ignored: Vec::new(), notes: Vec::new() };
     let scenario = yaml::read(text, 0, &mut import.diagnostics).and_then(|root| scenario(&root, &mut import));
     let FuzzerImport { mut diagnostics, ignored, notes } = import;
-    crate::passwords::hide(&mut diagnostics, &[]);
+    rcsim_scenario::passwords::hide(&mut diagnostics, &[]);
     diagnostics.sort();
     let scenario = if diagnostics.has_errors() { None } else { scenario };
     debug_assert!(scenario.is_some() || diagnostics.has_errors(), "a file was refused without a word");

@@ -7,11 +7,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use rcsim_protocol::{Gather, SharedSort};
+use rcsim_scenario::passwords::{Occurrence, is_distinctive, is_password_setting, occurrences, scan};
 use rcsim_scenario::{Action, Scenario, Script};
 use sha2::{Digest, Sha256};
 
 use super::uses::Uses;
-use super::{Occurrence, is_distinctive, is_password_setting, occurrences, scan};
 
 /// The size of all trial runs of scripts for one scenario, in MiB, after which passwords are no longer replaced.
 const MOST_TRIED_MIB: usize = 8;

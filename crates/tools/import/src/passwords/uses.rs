@@ -9,10 +9,9 @@ use std::task::{Context, Waker};
 
 use rcsim_protocol::arguments::{PASSWORD_OPTIONS, percent_decoded};
 use rcsim_protocol::version::ServerFamily;
+use rcsim_scenario::passwords::{is_password_setting, scan};
 use rcsim_scenario::{AWAIT_PROGRAM, Script, ServerCall};
 use rcsim_shell::{Call, Interpreter, Machine, RunningCall};
-
-use super::{is_password_setting, scan};
 
 /// The number of calls and pauses after which a script is stopped: it may wait for ever.
 const MOST_STEPS: usize = 500;

@@ -7,14 +7,14 @@ use std::net::{IpAddr, Ipv6Addr};
 use std::time::Duration;
 
 use etherparse::{IpNumber, Ipv4Header, Ipv6Header, TcpHeader, TcpOptionElement};
-use pcap_file::pcap::{PcapHeader, PcapPacket, PcapTsResolution, PcapWriter};
-use pcap_file::pcapng::PcapNgWriter;
+use pcap_file::pcap::{PcapHeader, PcapPacket, PcapParser, PcapTsResolution, PcapWriter};
 use pcap_file::pcapng::blocks::enhanced_packet::EnhancedPacketBlock;
 use pcap_file::pcapng::blocks::interface_description::{
     InterfaceDescriptionBlock, InterfaceDescriptionOption, InterfaceTsResolution,
 };
 use pcap_file::pcapng::blocks::name_resolution::{Ipv4Record, Ipv6Record, NameResolutionBlock, Record};
 use pcap_file::pcapng::blocks::section_header::{SectionHeaderBlock, SectionHeaderOption};
+use pcap_file::pcapng::{PcapNgParser, PcapNgWriter};
 use pcap_file::{DataLink, Endianness};
 
 use super::tcp::{MAX_PAYLOAD, TcpPacket};
@@ -22,6 +22,8 @@ use crate::TraceFormat;
 
 /// The maximum length of a captured packet: that of tcpdump.
 const SNAPLEN: u32 = 262_144;
+/// Virtual time begins in 1970, whereas any real capture is from after 2001.
+const EARLIEST_REAL_TIME: Duration = Duration::from_secs(1_000_000_000);
 const TIME_TO_LIVE: u8 = 64;
 /// The advertised window, and its scale of 2^10: receivers in the simulation read without limit.
 const WINDOW: u16 = u16::MAX;
@@ -40,15 +42,8 @@ impl<W: Write> CaptureFile<W> {
         names: &BTreeMap<IpAddr, Vec<String>>,
     ) -> io::Result<CaptureFile<W>> {
         if format == TraceFormat::Pcap {
-            let header = PcapHeader {
-                snaplen: SNAPLEN,
-                datalink: DataLink::RAW,
-                ts_resolution: PcapTsResolution::NanoSecond,
-                endianness: Endianness::Little,
-                ..PcapHeader::default()
-            };
             return Ok(CaptureFile::Pcap(
-                PcapWriter::with_header(sink, header).map_err(io_error)?,
+                PcapWriter::with_header(sink, pcap_header()).map_err(io_error)?,
                 Vec::new(),
             ));
         }
@@ -109,6 +104,29 @@ impl<W: Write> CaptureFile<W> {
             CaptureFile::Pcap(writer, _) => writer.flush().map_err(io_error),
             CaptureFile::PcapNg(writer, _) => writer.get_mut().flush(),
         }
+    }
+}
+
+/// Whether a file that begins with these bytes is a capture of rcsim.
+pub(crate) fn is_own_file(beginning: &[u8]) -> bool {
+    if let Ok((_, parser)) = PcapNgParser::new(beginning) {
+        return parser.section().options.iter().any(
+            |option| matches!(option, SectionHeaderOption::UserApplication(name) if name.starts_with("rcsim ")),
+        );
+    }
+    // The older format does not name its writer.
+    let Ok((packets, parser)) = PcapParser::new(beginning) else { return false };
+    let is_virtual = parser.next_packet(packets).is_ok_and(|(_, it)| it.timestamp() < EARLIEST_REAL_TIME);
+    parser.header() == pcap_header() && (packets.is_empty() || is_virtual)
+}
+
+fn pcap_header() -> PcapHeader {
+    PcapHeader {
+        snaplen: SNAPLEN,
+        datalink: DataLink::RAW,
+        ts_resolution: PcapTsResolution::NanoSecond,
+        endianness: Endianness::Little,
+        ..PcapHeader::default()
     }
 }
 

@@ -84,7 +84,7 @@ fn slices_that_overlap_are_on_different_tracks_with_the_same_name() {
 #[test]
 fn a_client_has_its_failures_by_reason() {
     let mut bytes = Vec::new();
-    let mut trace = PerfettoTrace::new(&mut bytes, "x, seed 1", vec!["app".to_owned()]);
+    let mut trace = PerfettoTrace::new(&mut bytes, "x, seed 1", vec!["app".to_owned()], Secrets::default());
     let failure = ClientFailure {
         client: 0,
         node: Some(Place(0)),

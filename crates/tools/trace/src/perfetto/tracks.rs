@@ -7,6 +7,7 @@ use prost::Message;
 use super::schema::{
     CounterDescriptor, DebugAnnotation, EventType, TracePacket, TrackDescriptor, TrackEvent,
 };
+use crate::Secrets;
 
 /// The number of the only sequence of packets.
 const SEQUENCE: u32 = 1;
@@ -25,14 +26,15 @@ pub(super) type Annotations = Vec<DebugAnnotation>;
 /// The file. After an error nothing more is written.
 pub(super) struct TrackWriter<W: Write> {
     sink: W,
+    secrets: Secrets,
     buffer: Vec<u8>,
     tracks: u64,
     pub(super) error: Option<io::Error>,
 }
 
 impl<W: Write> TrackWriter<W> {
-    pub(super) fn new(sink: W) -> TrackWriter<W> {
-        TrackWriter { sink, buffer: Vec::new(), tracks: 0, error: None }
+    pub(super) fn new(sink: W, secrets: Secrets) -> TrackWriter<W> {
+        TrackWriter { sink, secrets, buffer: Vec::new(), tracks: 0, error: None }
     }
 
     /// A track, or a group of tracks, which are ordered by `rank`.
@@ -57,7 +59,7 @@ impl<W: Write> TrackWriter<W> {
         self.write(&TracePacket {
             track_descriptor: Some(TrackDescriptor {
                 uuid: Some(self.tracks),
-                name: Some(name.to_owned()),
+                name: Some(self.secrets.masked(name)),
                 parent_uuid: parent.map(|parent| parent.0),
                 child_ordering: counter.is_none().then_some(BY_RANK),
                 counter,
@@ -117,7 +119,13 @@ impl<W: Write> TrackWriter<W> {
         }
     }
 
-    fn event(&mut self, track: Track, at_ns: u64, kind: EventType, event: TrackEvent) {
+    fn event(&mut self, track: Track, at_ns: u64, kind: EventType, mut event: TrackEvent) {
+        if !self.secrets.is_empty() {
+            let values = event.debug_annotations.iter_mut().flat_map(|it| &mut it.string_value);
+            for text in values.chain(&mut event.name) {
+                *text = self.secrets.masked(text);
+            }
+        }
         self.write(&TracePacket {
             timestamp: Some(at_ns),
             trusted_packet_sequence_id: Some(SEQUENCE),
@@ -136,6 +144,17 @@ impl<W: Write> TrackWriter<W> {
         encoded.expect("a vector grows as needed");
         self.error = self.sink.write_all(&self.buffer).err();
     }
+}
+
+/// Whether a file begins as ours do: with nothing but the description of the run's track.
+pub(crate) fn is_own_file(beginning: &[u8]) -> bool {
+    let Some(packets) = beginning.strip_prefix(&[PACKET_TAG]) else { return false };
+    let Ok(TracePacket { track_descriptor: Some(track), trusted_packet_sequence_id: None, .. }) =
+        TracePacket::decode_length_delimited(packets)
+    else {
+        return false;
+    };
+    track.uuid == Some(1) && track.child_ordering == Some(BY_RANK) && track.sibling_order_rank == Some(0)
 }
 
 fn named(name: &str) -> TrackEvent {

@@ -9,6 +9,7 @@ use rcsim_protocol::SharedSort;
 use rcsim_protocol::arguments::percent_decoded;
 
 use super::is_password_setting;
+use crate::suggest::nearest;
 
 /// Programs whose option `-a` is no password.
 const OTHER_PROGRAMS: [&str; 19] = [
@@ -18,23 +19,26 @@ const OTHER_PROGRAMS: [&str; 19] = [
 /// Words that may follow the password in AUTH, HELLO and MIGRATE.
 const AFTER_AUTH: [&str; 4] = ["keys", "copy", "replace", "setname"];
 /// Values of variables such as `ALLOW_EMPTY_PASSWORD`.
-const SWITCHES: [&str; 7] = ["yes", "no", "true", "false", "on", "off", "null"];
+pub(super) const SWITCHES: [&str; 7] = ["yes", "no", "true", "false", "on", "off", "null"];
+/// The keys of a scenario whose value is a password, also if they have a typing error.
+const MISSPELT_KEYS: [&str; 4] = ["password", "requirepass", "masterauth", "primaryauth"];
 /// The number of bytes that are searched for the end of a password.
 const LONGEST: usize = 1_024;
 
 /// A password in a text.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Found {
+pub struct Found {
     /// Its position, without quotes.
-    pub(crate) at: Range<usize>,
-    pub(crate) value: String,
+    pub at: Range<usize>,
+    /// The password, decoded if it is in a URL.
+    pub value: String,
     /// Whether the words before it may also mean something else.
-    pub(crate) is_guess: bool,
+    pub is_guess: bool,
 }
 
 /// The passwords of a text, in their order. The variables that are used as passwords are added to `variables`, and their
 /// assignments are found, too.
-pub(crate) fn scan(text: &str, variables: &mut BTreeSet<String>) -> Vec<Found> {
+pub fn scan(text: &str, variables: &mut BTreeSet<String>) -> Vec<Found> {
     let mut scanner = Scanner { text, variables, found: Vec::new(), command: Command::default() };
     let known = scanner.variables.len();
     scanner.words();
@@ -47,7 +51,7 @@ pub(crate) fn scan(text: &str, variables: &mut BTreeSet<String>) -> Vec<Found> {
 }
 
 /// Whether a variable or key with this name usually holds a password.
-pub(crate) fn is_password_name(name: &str) -> bool {
+pub fn is_password_name(name: &str) -> bool {
     let name = name.to_ascii_lowercase();
     let name = name.trim_end_matches(|letter: char| letter.is_ascii_digit() || letter == '_');
     let last = name.rsplit(['_', '-']).next().unwrap_or_default();
@@ -127,6 +131,10 @@ impl Scanner<'_, '_> {
             _ if lower.ends_with("cli") => self.command = Command { is_cli: true, ..Command::default() },
             name if OTHER_PROGRAMS.contains(&name) => self.command.is_other = true,
             _ if is_assigned && (is_password_name(word) || self.variables.contains(word)) => {
+                self.argument(at.end, true)
+            }
+            // An error quotes the line of a misspelt key.
+            name if after.starts_with("\":") && nearest(name, MISSPELT_KEYS).is_some() => {
                 self.argument(at.end, true)
             }
             _ => (),
@@ -271,6 +279,7 @@ mod tests {
             "printf 'PING\\nAUTH pw\\n'",
             "redis-cli ACL SETUSER u on '>pw' >/dev/null",
             "user default on >pw ~*",
+            r#"{ "rate": 1, "pasword": "pw" }"#,
             "X=pw\nredis-cli -a \"$X\"",
             "command: redis-cli -a ${X:-pw}",
             "{REDIS_PASSWORD: pw, ALLOW_EMPTY_PASSWORD: yes, REDIS_PASSWORD_FILE: /run/x}",

@@ -1,0 +1,165 @@
+//! The rule for every output: it replaces a file only if that is an earlier output of the same kind. A wrong path, such as
+//! the first match of `*.log` after a forgotten word, then loses nothing.
+
+use std::fs::File;
+use std::io::{self, ErrorKind, Read};
+use std::path::Path;
+
+use rcsim_scenario::checksum;
+use serde_json::Value;
+
+/// An old trace may have gigabytes, and its beginning shows what it is.
+const INSPECTED_BYTES: u64 = 4 << 20;
+/// Keys of a scenario that no other output has.
+const MAIN_KEYS: [&str; 5] = ["\"cluster\"", "\"timeline\"", "\"nemesis\"", "\"expect\"", "\"until\""];
+
+/// What an option writes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum OutputKind {
+    /// A scenario, which replaces one that rcsim has written and nobody has edited.
+    Scenario,
+    /// A scenario with `--force`, which replaces any scenario.
+    ForcedScenario,
+    /// A web page.
+    Page,
+    /// The events of a run, in any format.
+    Trace,
+    /// The operations of the clients, in any format.
+    History,
+    /// The ports of `rcsim serve`.
+    Ports,
+    /// A page of `rcsim man`.
+    ManPage,
+    /// Findings that a resumed search adds to.
+    AcceptedFindings,
+    /// A file of `--keep-files`. It may have any contents, so its folder keeps a record of what may be replaced.
+    Kept,
+    /// A file that people go on to edit, and that replaces nothing.
+    New,
+}
+
+impl OutputKind {
+    /// Why the file at this path must stay, with the user's next step; `None` if it may be replaced or does not exist.
+    pub(super) fn obstacle(self, path: &Path) -> io::Result<Option<String>> {
+        let mut bytes = Vec::new();
+        match File::open(path) {
+            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
+            Ok(_) if self == OutputKind::Kept => return Ok(None),
+            file => file?.take(INSPECTED_BYTES).read_to_end(&mut bytes)?,
+        };
+        let text = String::from_utf8_lossy(&bytes);
+        let is_replaced = match self {
+            // `mktemp` makes an empty file, and nothing is lost with it.
+            _ if bytes.is_empty() => true,
+            OutputKind::Scenario => checksum::is_unedited(&std::fs::read_to_string(path).unwrap_or_default()),
+            OutputKind::ForcedScenario => is_scenario(&text),
+            OutputKind::Page => is_page(&text),
+            OutputKind::Trace => rcsim_trace::is_own_file(&bytes) || is_event_list(&text),
+            OutputKind::History => is_history(&text),
+            OutputKind::Ports => begins_with_object(&text, &["nodes", "order_port"]),
+            OutputKind::ManPage => text.lines().take(5).any(|line| line.starts_with(".TH rcsim")),
+            OutputKind::AcceptedFindings => rcsim_app_test::Accepted::is_written_by_rcsim(&text),
+            OutputKind::Kept | OutputKind::New => false,
+        };
+        if is_replaced {
+            return Ok(None);
+        }
+        Ok(Some(self.refusal(is_scenario(&text))))
+    }
+
+    fn refusal(self, is_scenario: bool) -> String {
+        let kind = match self {
+            OutputKind::Scenario if is_scenario => {
+                return "the file is a scenario that somebody may have written or edited; choose another name, or add \
+                        --force to replace it"
+                    .to_owned();
+            }
+            OutputKind::Kept | OutputKind::New => {
+                return "the file already exists and is not overwritten; choose another name".to_owned();
+            }
+            _ if is_scenario => {
+                return "the file is a scenario, and is not overwritten; choose another name for the output"
+                    .to_owned();
+            }
+            OutputKind::Scenario | OutputKind::ForcedScenario => "a scenario",
+            OutputKind::Page => "a page of rcsim",
+            OutputKind::Trace => "a trace of rcsim",
+            OutputKind::History => "a history of rcsim",
+            OutputKind::Ports => "a list of rcsim's ports",
+            OutputKind::ManPage => "a manual page of rcsim",
+            OutputKind::AcceptedFindings => "a list of accepted findings",
+        };
+        format!(
+            "the file exists and is not {kind}, so it is not overwritten; choose another name for the output"
+        )
+    }
+}
+
+fn is_page(text: &str) -> bool {
+    let text = text.replace("\r\n", "\n");
+    text.starts_with(&rcsim_report::markup::beginning()) || text.starts_with(rcsim_lab::page::beginning())
+}
+
+/// A run without events has only its summary.
+fn is_event_list(text: &str) -> bool {
+    begins_with_object(text, &["at_ms", "node", "event"])
+        || begins_with_object(text, &["format", "verdict", "fingerprint"])
+}
+
+/// It begins with the operation of a simulated client, or with the request of a program.
+fn is_history(text: &str) -> bool {
+    begins_with_object(text, &["client", "asked", "invoked_ms"])
+        || begins_with_object(text, &["host", "connection", "sent_ms"])
+        || text.starts_with("{:index 0, :time ")
+}
+
+/// Whether the first line is a JSON object with these keys.
+fn begins_with_object(text: &str, keys: &[&str]) -> bool {
+    let first: Value = serde_json::from_str(text.lines().next().unwrap_or_default()).unwrap_or_default();
+    keys.iter().all(|key| first.get(key).is_some())
+}
+
+/// One with errors counts too, so it is not parsed.
+fn is_scenario(text: &str) -> bool {
+    let Some(fields) = without_comments(text.trim_start_matches('\u{feff}')).strip_prefix('{') else {
+        return false;
+    };
+    // A log in JSON has an object on each line, and may well have the key `cluster`.
+    let is_log =
+        begins_with_object(text, &[]) && text.lines().nth(1).is_some_and(|line| line.starts_with('{'));
+    !is_log && (begins_with_scenario_key(fields) || has_main_key(text))
+}
+
+/// Finds a scenario with a misspelt first key.
+fn has_main_key(text: &str) -> bool {
+    MAIN_KEYS.iter().any(|key| text.split(key).skip(1).any(|rest| rest.trim_start().starts_with(':')))
+}
+
+fn begins_with_scenario_key(fields: &str) -> bool {
+    let (mut key, rest) = next_key(fields);
+    // Results in JSON begin with this key too.
+    if key == "format" {
+        (key, _) = next_key(rest.split_once(',').unwrap_or_default().1);
+    }
+    let schema: Value = serde_json::from_str(&rcsim_scenario::schema_text()).expect("the schema is JSON");
+    let known = schema["$defs"]["scenario"]["properties"].as_object().expect("it has the keys of a scenario");
+    rcsim_scenario::is_free(key) || known.contains_key(key)
+}
+
+/// The key, and the text after its colon.
+fn next_key(fields: &str) -> (&str, &str) {
+    let (key, rest) = without_comments(fields).split_once(':').unwrap_or_default();
+    (key.trim().trim_matches(['"', '\'']), rest)
+}
+
+fn without_comments(mut text: &str) -> &str {
+    loop {
+        text = text.trim_start();
+        let end = match text.get(..2) {
+            Some("//") => "\n",
+            Some("/*") => "*/",
+            _ => return text,
+        };
+        text = text.split_once(end).map_or("", |(_, rest)| rest);
+    }
+}
