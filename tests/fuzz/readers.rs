@@ -13,7 +13,7 @@ use rcsim_formats::rdb;
 use rcsim_import::compose::{ComposeOptions, ComposeProject, Imported, Surroundings};
 use rcsim_import::fuzzer::{import_fuzzer, is_fuzzer_file};
 use rcsim_logs::{IncidentExplanation, LoggedIncident, Window};
-use rcsim_protocol::Model::{Redis8, Redis70, Valkey91};
+use rcsim_protocol::Version::{Redis8, Redis70, Valkey91};
 use rcsim_protocol::bus::codec;
 use rcsim_protocol::resp::{CommandDecoder, CommandLimits, ReplyDecoder};
 use rcsim_protocol::{Registry, RespVersion};

@@ -444,7 +444,7 @@ fn only_the_table_of_versions_names_a_version_or_asks_for_its_family() {
             text.lines().take_while(|line| !(line.starts_with("mod ") && line.ends_with("tests {")));
         for (number, line) in product.enumerate() {
             let code = line.split("//").next().unwrap_or_default();
-            if ["Version::Redis", "Version::Valkey", "Model::Redis", "Model::Valkey", ".family()"]
+            if ["Version::Redis", "Version::Valkey", ".family()"]
                 .iter()
                 .chain(of_releases.iter().filter(|_| !path.starts_with(settings)))
                 .any(|word| code.contains(word))

@@ -34,7 +34,6 @@ impl Builder {
     /// The server version of all nodes; by default Redis 7.0.15. [`Simulation::restart_as`] changes that of one node.
     pub fn version(mut self, version: Version) -> Builder {
         self.scenario.cluster.version = version;
-        self.scenario.cluster.models.remove(&None);
         self
     }
 

@@ -37,8 +37,8 @@ pub use rcsim_protocol::settings::{
     Release, Releases, RenamedCommands, SettingError, ShutdownOptions, StoredValues, Unit, UserLines,
 };
 pub use rcsim_protocol::{
-    AddressIx, Allowance, Change, Model, NodeFlags, NodeId, NodeIx, Offset, ReplicationId, RespVersion,
-    RuleSet, Series, ServerFamily, Settings, SlotSet,
+    AddressIx, Allowance, Change, NodeFlags, NodeId, NodeIx, Offset, ReplicationId, RespVersion, RuleSet,
+    Series, ServerFamily, Settings, SlotSet, Version,
 };
 pub use rcsim_runner::{Keep, KnownWeaknesses};
 pub use rcsim_scenario::{

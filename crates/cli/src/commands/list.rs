@@ -6,7 +6,7 @@ mod screen;
 use clap::ValueEnum;
 use rcsim_observe::{Event, EventKind};
 use rcsim_protocol::settings::{Changeable, Directive, DirectiveEffect, Release, Releases, Unit};
-use rcsim_protocol::{Change, Model, Settings};
+use rcsim_protocol::{Change, Settings, Version};
 use rcsim_scenario::action_aliases;
 use serde_json::{Value, json};
 
@@ -205,8 +205,8 @@ fn invariants() -> Vec<ListEntry> {
 }
 
 fn versions() -> Vec<ListEntry> {
-    let entry = |(version, name, release): &(Model, &str, &str)| {
-        let is_default = *version == Model::default();
+    let entry = |(version, name, release): &(Version, &str, &str)| {
+        let is_default = *version == Version::default();
         let changes = Change::ALL.iter().filter(|info| version.has(info.change));
         let changes: String = changes.map(|info| format!("  {:<7} {}\n", info.rule, info.says)).collect();
         let heading =
@@ -219,7 +219,7 @@ fn versions() -> Vec<ListEntry> {
             ),
         }
     };
-    Model::ALL.iter().map(entry).collect()
+    Version::ALL.iter().map(entry).collect()
 }
 
 fn settings() -> Vec<ListEntry> {
@@ -248,8 +248,8 @@ fn details(directive: &Directive) -> String {
     }
     lines.push(format!("Change:  {}", change(directive.change)));
     lines.push(format!("Effect:  {}", effect(directive.effect)));
-    for (version, ..) in Model::ALL {
-        let Some(own) = directive.in_release(Release::of_model(*version)) else { continue };
+    for (version, ..) in Version::ALL {
+        let Some(own) = directive.in_release(Release::of(*version)) else { continue };
         let differences = differences(directive, &own);
         if !differences.is_empty() {
             lines.push(format!("In {version}: {}", differences.join("; ")));

@@ -9,7 +9,7 @@ mod search;
 mod terms;
 
 use rcsim_observe::LossCause;
-use rcsim_protocol::{Model, Rule, Settings, SharedSort};
+use rcsim_protocol::{Rule, Settings, SharedSort, Version};
 use rcsim_report::long_line::{command_lines, json_lines};
 use rcsim_report::{Interest, wrap};
 use rcsim_scenario::{CODES, action_word, nearest};
@@ -174,7 +174,7 @@ fn listed(catalogue: Catalogue, kind: &str, code: &str) -> Option<String> {
     let hyphenated = code.replace('_', "-");
     let other_spelling = match catalogue {
         Catalogue::Faults => action_word(code),
-        Catalogue::Versions => Model::typed(code).map(Model::name),
+        Catalogue::Versions => Version::typed(code).map(Version::name),
         Catalogue::Settings => Settings::directive(&hyphenated).map(|directive| directive.name),
         _ => None,
     };

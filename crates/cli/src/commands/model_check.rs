@@ -26,8 +26,7 @@ pub(crate) fn model_check(
     let (version, ref warning) = arguments.version;
     warning.iter().for_each(|warning| terminal.warning(warning));
     let ModelCheckArguments { voters, elections, crashes, heartbeats, max_states, .. } = *arguments;
-    let behaviour =
-        Behaviour { version: version.into(), without: arguments.without.iter().copied().collect() };
+    let behaviour = Behaviour { version, without: arguments.without.iter().copied().collect() };
     let setup = Setup {
         behaviour,
         voters,

@@ -58,7 +58,7 @@ pub(crate) fn test_client(
             let open = |scenario: &Scenario, first, pace| {
                 Gateway::open_at(scenario, seed, first, pace).map_err(|it| it.to_string())
             };
-            let servers = format!("rcsim's model of {}", scenario.cluster.model().name());
+            let servers = format!("rcsim's model of {}", scenario.cluster.version.name());
             run(arguments, &scenario, &open, terminal).map(|results| (results, servers))
         }
         Some(name) => run_with_binary(name, &scenario, seed, arguments, terminal),

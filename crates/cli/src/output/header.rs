@@ -91,9 +91,9 @@ pub(crate) fn add_binaries(options: &mut Vec<(String, String)>, report: &BinaryR
 /// The servers that the nodes are: all, and single ones.
 fn version(cluster: &Cluster) -> String {
     let some = cluster.nodes.iter().filter_map(|node| {
-        Some(format!("{} on {}", node.version.map(|_| cluster.model_of(&node.name))?, node.name))
+        Some(format!("{} on {}", node.version.map(|_| cluster.version_of(&node.name))?, node.name))
     });
-    [cluster.model().to_string()].into_iter().chain(some).collect::<Vec<_>>().join("; ")
+    [cluster.version.to_string()].into_iter().chain(some).collect::<Vec<_>>().join("; ")
 }
 
 /// The rules that are switched off: on all nodes, and on single nodes.

@@ -1,6 +1,6 @@
 //! Parsing and formatting integers and floating-point numbers as Redis does.
 
-use rcsim_protocol::{Change, Model};
+use rcsim_protocol::{Change, Version};
 use rustc_apfloat::Float;
 use rustc_apfloat::ieee::Double;
 
@@ -52,7 +52,7 @@ fn parse_hexadecimal_float(text: &str) -> Option<f64> {
 }
 
 /// Formats a double for a reply or a file: Redis 7.0 prints 17 digits, later versions the shortest exact form.
-pub fn float_text(number: f64, version: Model) -> String {
+pub fn float_text(number: f64, version: Version) -> String {
     // Redis prints whole numbers up to 2^52 as integers.
     let whole = number as i64;
     if whole as f64 == number && whole.unsigned_abs() <= 1 << 52 {
@@ -160,8 +160,8 @@ mod tests {
             ("-inf", "-inf", "-inf"),
         ] {
             let read = float(number.as_bytes()).expect(number);
-            assert_eq!(float_text(read, Model::Redis70), old, "{number}");
-            assert_eq!(float_text(read, Model::Redis8), new, "{number}");
+            assert_eq!(float_text(read, Version::Redis70), old, "{number}");
+            assert_eq!(float_text(read, Version::Redis8), new, "{number}");
         }
     }
 

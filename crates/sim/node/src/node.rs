@@ -5,7 +5,9 @@ use std::sync::Arc;
 
 use rcsim_observe::reason::ExitCause;
 use rcsim_protocol::bus::Message;
-use rcsim_protocol::{Behaviour, Change, Model, NodeFlags, NodeIx, Registry, ReplicationId, Rule, Settings};
+use rcsim_protocol::{
+    Behaviour, Change, NodeFlags, NodeIx, Registry, ReplicationId, Rule, Settings, Version,
+};
 
 use crate::cluster::Cluster;
 use crate::cluster::link::LinkId;
@@ -196,7 +198,7 @@ impl Node {
     }
 
     /// The Redis or Valkey version that this node runs.
-    pub(crate) fn version(&self) -> Model {
+    pub(crate) fn version(&self) -> Version {
         self.behaviour.version
     }
 

@@ -68,7 +68,7 @@ pub use slot::{SLOT_COUNT, Slot, key_slot};
 pub use slot_set::SlotSet;
 pub use sort::{Gather, SharedSort};
 pub use span::Span;
-pub use version::{Behaviour, Change, Model, Series, ServerFamily, Version};
+pub use version::{Behaviour, Change, Series, ServerFamily, Version};
 
 // The tests of the public interface share the binary of the unit tests.
 #[cfg(test)]

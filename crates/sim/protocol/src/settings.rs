@@ -43,7 +43,7 @@ pub use table::Settings;
 use thiserror::Error;
 pub use user_lines::UserLines;
 
-use crate::version::Model;
+use crate::version::Version;
 
 /// Why a directive was not set.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
@@ -172,12 +172,12 @@ impl Settings {
     }
 
     /// The defaults of a version.
-    pub fn of(version: impl Into<Model>) -> Settings {
+    pub fn of(version: Version) -> Settings {
         // Sweeps start millions of nodes, and a clone is cheaper than parsing all defaults.
         static DEFAULTS: LazyLock<Vec<Settings>> = LazyLock::new(|| {
-            Model::ALL.iter().map(|(version, ..)| Settings::of_release(Release::of_model(*version))).collect()
+            Version::ALL.iter().map(|(version, ..)| Settings::of_release(Release::of(*version))).collect()
         });
-        DEFAULTS[version.into() as usize].clone()
+        DEFAULTS[version as usize].clone()
     }
 
     /// The defaults of a release (DV-76).
@@ -190,7 +190,7 @@ impl Settings {
     }
 
     /// The same configuration file is read by another version: what has the old default gets the new one.
-    pub fn change_version<V: Into<Model>>(&mut self, old: V, new: V) {
+    pub fn change_version(&mut self, old: Version, new: Version) {
         let [before, after] = [old, new].map(Settings::of);
         for (name, ..) in differences::new_defaults() {
             if self.get(name) == before.get(name) {
@@ -240,11 +240,11 @@ impl Settings {
     pub fn change(
         &mut self,
         pairs: &[(&str, &str)],
-        version: impl Into<Model>,
+        version: Version,
         is_local: bool,
     ) -> Result<(), SettingError> {
         let mut changed = self.clone();
-        changed.change_in(pairs, Release::of_model(version.into()), is_local)?;
+        changed.change_in(pairs, Release::of(version), is_local)?;
         *self = changed;
         Ok(())
     }
@@ -307,9 +307,8 @@ impl Settings {
     }
 
     /// The simulated directives of a version that have other values in `base`, with their values here.
-    pub fn changes_from(&self, base: &Settings, version: impl Into<Model>) -> Vec<(String, String)> {
+    pub fn changes_from(&self, base: &Settings, version: Version) -> Vec<(String, String)> {
         let live = Settings::names().filter(|it| it.effect == DirectiveEffect::Live);
-        let version: Model = version.into();
         let changed = live.filter(|it| (it.print)(self) != (it.print)(base) && it.is_in(version));
         changed.map(|it| (it.name.to_owned(), (it.print)(self))).collect()
     }

@@ -15,7 +15,7 @@ mod declare;
 mod value;
 
 pub(crate) use declare::{object, same, variants, words};
-pub(crate) use value::{MODEL, Yes, closest_version};
+pub(crate) use value::Yes;
 
 use crate::diagnostic::Diagnostics;
 use crate::json::Json;

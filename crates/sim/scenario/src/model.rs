@@ -53,7 +53,7 @@ pub use command_line::{CommandLine, OpenQuote};
 pub use data::{BigKey, DataRates, DataSpec, ShardData};
 pub use device::{DiskSpec, Distribution, NetworkSpec, ProcessSpec};
 pub use encoded::{END_OF, followed_id};
-pub(crate) use encoded::{SENDER, TARGETS_OF, model_without_version, split_edge};
+pub(crate) use encoded::{SENDER, TARGETS_OF, split_edge};
 pub use end::RunEnd;
 pub use event::EventFilter;
 pub use exercise::{Exercise, LearnerAction};
@@ -198,9 +198,6 @@ impl Scenario {
         }
         if let Some((_, Json::List(entries))) = keys.iter_mut().find(|(key, _)| key == "timeline") {
             self.write_side_tables(entries);
-        }
-        if let Some((_, Json::Object(cluster))) = keys.iter_mut().find(|(key, _)| key == "cluster") {
-            self.cluster.write_models(cluster);
         }
         self.write_data(&mut keys);
         keys.extend(self.write_hosts());

@@ -6,8 +6,6 @@ use std::collections::BTreeMap;
 use std::ops::Deref;
 use std::sync::Arc;
 
-use rcsim_protocol::Model;
-
 use crate::model::{
     Action, ActionKind, Aim, AuditDemand, Edge, Entry, Expectation, Extension, Member, Origin, ProgramSpec,
     RequestFilter, RestartChange, Rollout, Scenario, Span, Target, When,
@@ -25,7 +23,7 @@ pub struct Plan {
 /// A timeline entry with all that belongs to it.
 ///
 /// A generator starts with [`PlannedEntry::new`], and adds the result with [`Scenario::push_planned`]. The fields
-/// `request`, `predecessors`, `kind`, `length` and `model` follow from the others, so it leaves them alone.
+/// `request`, `predecessors`, `kind` and `length` follow from the others, so it leaves them alone.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PlannedEntry {
     /// Its name in reports and references, which also names its random stream.
@@ -48,8 +46,6 @@ pub struct PlannedEntry {
     pub aim: Option<Aim>,
     /// The further changes that it makes if it is a restart.
     pub restart_change: RestartChange,
-    /// The model that it starts, if it is a restart with a `version`.
-    pub model: Option<Model>,
     /// Whether the run is inconclusive if it has no effect.
     pub must_fire: bool,
 }
@@ -129,6 +125,11 @@ impl PlannedEntry {
     /// One of the entries that this one stands for, which all have its origin.
     fn step(&self, step: Entry) -> PlannedEntry {
         PlannedEntry { origin: self.origin.clone(), ..step.into() }
+    }
+
+    /// The version that it starts, if it is a restart with a `version`.
+    pub fn version(&self) -> Option<rcsim_protocol::Version> {
+        if let Action::Upgrade { version, .. } = self.basic()? { Some(*version) } else { None }
     }
 
     /// Its action, unless that is an extension.

@@ -13,7 +13,6 @@ use rcsim_protocol::{Settings, Version};
 
 use crate::code;
 use crate::diagnostic::Diagnostics;
-use crate::keys::closest_version;
 use crate::source::{Field, TreeData, TreeNode};
 pub use files::ScenarioFiles;
 use reading::Configuration;
@@ -28,7 +27,7 @@ pub(crate) fn apply(root: &mut TreeNode, files: Option<&dyn ScenarioFiles>, diag
     let Some(key) = cluster.get(KEY).cloned() else { return };
     let Some(path) = key.text() else { return };
     let version = cluster.get("version").and_then(TreeNode::text);
-    let Some(version) = version.map_or(Some(Version::default()), closest_version) else { return };
+    let Some(version) = version.map_or(Some(Version::default()), Version::typed_or_stand_in) else { return };
     let files = files
         .ok_or(format!("cannot read {path}: only the command rcsim reads the files that a scenario names"));
     let mut file = match files.and_then(|files| reading::read(files, Path::new(path), version)) {
@@ -61,7 +60,8 @@ fn choose(file: &mut Configuration, root: &TreeNode, version: Version, path: &st
     let is_overridden =
         |name| own.iter().any(|field| Settings::directive(&field.key).is_some_and(|it| it.name == name));
     // A line that repeats a default matters after an upgrade to a version with another one.
-    let versions = texts_of("version", root).into_iter().filter_map(closest_version).chain([version]);
+    let versions =
+        texts_of("version", root).into_iter().filter_map(Version::typed_or_stand_in).chain([version]);
     let defaults = Vec::from_iter(versions.map(|version| (version, Settings::of(version))));
     let differs = |it: &&Directive| {
         defaults.iter().any(|(version, defaults)| {

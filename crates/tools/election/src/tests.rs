@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use rcsim_protocol::{Behaviour, Model, Rule};
+use rcsim_protocol::{Behaviour, Rule, Version};
 
 use crate::protocol::Output;
 use crate::search::{Reductions, Space, State};
@@ -16,7 +16,7 @@ const BOTH: Reductions = Reductions { symmetry: true, silent_steps: true };
 
 type Kinds = BTreeSet<(Property, Option<&'static str>)>;
 
-fn setup(version: Model, without: &[Rule], [voters, elections, crashes, heartbeats]: [u8; 4]) -> Setup {
+fn setup(version: Version, without: &[Rule], [voters, elections, crashes, heartbeats]: [u8; 4]) -> Setup {
     let behaviour = Behaviour { version, without: without.iter().copied().collect() };
     Setup { behaviour, voters, elections, crashes, heartbeats, queued_output: true }
 }
@@ -88,7 +88,7 @@ fn compare_symmetry(setup: &Setup, silent_steps: bool) {
 #[test]
 #[ignore = "slow"]
 fn merging_silent_steps_loses_no_combination_of_node_states_and_no_violation() {
-    for version in Model::EXTREMES {
+    for version in Version::EXTREMES {
         compare_silent_steps(&setup(version, &[], [2, 1, 1, 0]));
     }
 }
@@ -96,16 +96,16 @@ fn merging_silent_steps_loses_no_combination_of_node_states_and_no_violation() {
 #[test]
 #[ignore = "long"]
 fn merging_silent_steps_loses_nothing_in_two_elections_without_a_safeguard() {
-    compare_silent_steps(&setup(Model::default(), &[Rule::VotesStartAtZero], [2, 2, 0, 0]));
+    compare_silent_steps(&setup(Version::default(), &[Rule::VotesStartAtZero], [2, 2, 0, 0]));
 }
 
 #[test]
 #[ignore = "slow"]
 fn renaming_voters_loses_no_class_of_states_and_no_violation() {
-    for version in Model::EXTREMES {
+    for version in Version::EXTREMES {
         compare_symmetry(&setup(version, &[], [3, 1, 1, 0]), true);
     }
-    compare_symmetry(&setup(Model::default(), &[], [3, 1, 0, 0]), false);
+    compare_symmetry(&setup(Version::default(), &[], [3, 1, 0, 0]), false);
 }
 
 /// The search continues from the first node that had a key. Here each node keeps its own past, with all the fields that
@@ -113,7 +113,7 @@ fn renaming_voters_loses_no_class_of_states_and_no_violation() {
 #[test]
 #[ignore = "slow"]
 fn nodes_with_equal_keys_react_equally() {
-    for (version, ..) in Model::ALL {
+    for (version, ..) in Version::ALL {
         let mut space = Space::new(&setup(*version, &[], [2, 3, 1, 1]), BOTH);
         space.search(false, &mut |_| false, &mut |_| {});
         let first = space.first.members.map(|member| space.moves.members.get(member).protocol);

@@ -5,12 +5,12 @@ use std::sync::atomic::AtomicBool;
 use rcsim_explore::Control;
 use rcsim_explore::model_check::{ModelCheck, ModelChecked, ReplayOutcome, Setup};
 use rcsim_observe::Verdict;
-use rcsim_protocol::{Behaviour, Model, Rule};
+use rcsim_protocol::{Behaviour, Rule, Version};
 use rcsim_report::Plain;
 use rcsim_runner::KnownWeaknesses;
 
 /// Two voters keep the searches short.
-fn small(version: Model, without: &[Rule]) -> ModelCheck {
+fn small(version: Version, without: &[Rule]) -> ModelCheck {
     let behaviour = Behaviour { version, without: without.iter().copied().collect() };
     let setup = Setup { behaviour, voters: 2, elections: 2, ..Setup::default() };
     ModelCheck { setup, max_states: u64::MAX, known_weaknesses: KnownWeaknesses::Allow }
@@ -32,7 +32,7 @@ fn confirmed(checked: &ModelChecked) -> Vec<String> {
 #[test]
 #[ignore = "slow"]
 fn the_search_finds_the_late_vote_and_the_unsaved_vote_and_complete_nodes_show_them() {
-    let [oldest, newest] = Model::EXTREMES;
+    let [oldest, newest] = Version::EXTREMES;
     for (version, crashes, expected) in [
         (oldest, 1, &["S1-as-X-20", "S2-as-X-20", "S4-as-X-13", "S5-as-X-20"][..]),
         (newest, 0, &["S2-as-X-20", "S4-as-X-13"]),
@@ -48,7 +48,7 @@ fn the_search_finds_the_late_vote_and_the_unsaved_vote_and_complete_nodes_show_t
 
 #[test]
 fn one_election_without_queued_output_keeps_every_property() {
-    for (version, ..) in Model::ALL {
+    for (version, ..) in Version::ALL {
         let mut check = small(*version, &[]);
         (check.setup.elections, check.setup.queued_output) = (1, false);
         let checked = run(&check);
@@ -63,7 +63,7 @@ fn a_missing_safeguard_is_a_violation_that_complete_nodes_show() {
     for (rule, id) in
         [(Rule::OneVotePerEpoch, "S1"), (Rule::VoteIsRemembered, "S2"), (Rule::MasterHasFailed, "S6")]
     {
-        let mut check = small(Model::default(), &[rule]);
+        let mut check = small(Version::default(), &[rule]);
         check.setup.queued_output = false;
         let checked = run(&check);
         let report = checked.human(&|_| None, &Plain);
@@ -75,7 +75,7 @@ fn a_missing_safeguard_is_a_violation_that_complete_nodes_show() {
 
 #[test]
 fn a_search_that_stops_at_its_limit_says_that_nothing_holds() {
-    let mut check = ModelCheck { max_states: 1, ..small(Model::default(), &[]) };
+    let mut check = ModelCheck { max_states: 1, ..small(Version::default(), &[]) };
     (check.setup.voters, check.setup.queued_output) = (4, false);
     let checked = run(&check);
     assert_eq!(checked.verdict(), Verdict::Unknown);

@@ -33,7 +33,7 @@ mod tests {
 
     /// The commands of the table that no sequence of a default run has.
     fn never_sent(version: Version) -> BTreeSet<&'static str> {
-        let mut names: BTreeSet<&str> = rcsim_node::command_names(version.into()).collect();
+        let mut names: BTreeSet<&str> = rcsim_node::command_names(version).collect();
         for seed in 1..=SEEDS {
             let mut sequence = Sequence::new(&Streams::new(seed), version, None);
             for _ in 0..COMMANDS {

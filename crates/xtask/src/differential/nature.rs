@@ -111,8 +111,8 @@ pub(super) fn alike(command: &Command, queued: &[Command], ours: &Reply, theirs:
         (Reply::Bulk(ours), Reply::Bulk(theirs)) if is_one_of(command, &["function dump"]) => {
             // Libraries come in the order of a hash table.
             let [mine, other] = [ours, theirs].map(|payload| {
-                rdb::restore_functions(payload, Version::Valkey91.into())
-                    .or_else(|_| rdb::restore_functions(payload, Version::Redis8.into()))
+                rdb::restore_functions(payload, Version::Valkey91)
+                    .or_else(|_| rdb::restore_functions(payload, Version::Redis8))
             });
             decompressed(ours).len() == decompressed(theirs).len() && mine.is_ok() && mine == other
         }
@@ -208,8 +208,7 @@ fn is_same_table(ours: &[u8], theirs: &[u8]) -> bool {
     const TABLES: [u8; 2] = [2, 4];
     const STREAMS: [u8; 4] = [15, 19, 21, 26];
     let restore = |payload| {
-        rdb::restore(payload, Version::Valkey91.into())
-            .or_else(|_| rdb::restore(payload, Version::Redis8.into()))
+        rdb::restore(payload, Version::Valkey91).or_else(|_| rdb::restore(payload, Version::Redis8))
     };
     let (Ok(mine), Ok(other)) = (restore(ours), restore(theirs)) else { return false };
     if let (Value::Hash(mine), Value::Hash(other)) = (&mine, &other)

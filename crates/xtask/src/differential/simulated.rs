@@ -207,7 +207,7 @@ fn master_with_all_slots(version: Version, cx: &mut Context<'_>) -> Node {
         address,
         master: None,
         names: None,
-        version: version.into(),
+        version,
         shard: NodeId::from_random([8; 3]),
         config_epoch: Epoch(0),
         slots: SlotSet::range(Slot::FIRST, Slot::LAST),
@@ -216,7 +216,7 @@ fn master_with_all_slots(version: Version, cx: &mut Context<'_>) -> Node {
     let has_databases = version.has(rcsim_protocol::Change::DatabasesAreCounted);
     let cluster_databases = if has_databases { super::DATABASES } else { 1 };
     let process = LongRunning {
-        behaviour: Behaviour { version: version.into(), ..Behaviour::default() },
+        behaviour: Behaviour { version, ..Behaviour::default() },
         settings: Settings { cluster_databases, ..settings_of(version) },
         port: address.port,
         cport: address.cport,
@@ -234,7 +234,7 @@ fn standalone_server(version: Version, cx: &mut Context<'_>) -> Node {
         config: None,
         files: Files::default(),
         key_clock_ms: None,
-        behaviour: Behaviour { version: version.into(), ..Behaviour::default() },
+        behaviour: Behaviour { version, ..Behaviour::default() },
     };
     // Without slots, a command that still asks the cluster would get CLUSTERDOWN.
     Node::boot_standalone(boot, Standalone { id: NodeId::from_random([7; 3]), has_all_slots: false }, cx)

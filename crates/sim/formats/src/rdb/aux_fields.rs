@@ -1,6 +1,6 @@
 //! The auxiliary fields of an RDB file: its origin and its replication position (RB-4).
 
-use rcsim_protocol::{Change, Model, NodeId, Offset, ReplicationId, Slot, SlotSet};
+use rcsim_protocol::{Change, NodeId, Offset, ReplicationId, Slot, SlotSet, Version};
 
 use crate::value::DatabaseId;
 
@@ -8,7 +8,7 @@ use crate::value::DatabaseId;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Aux {
     /// The version of the server that wrote the file.
-    pub made_by: Model,
+    pub made_by: Version,
     /// The creation time of the file, in Unix seconds.
     pub created_s: i64,
     /// The memory the process used, in bytes.
@@ -71,8 +71,8 @@ impl AuxReader {
         let text = std::str::from_utf8(value).unwrap_or_default();
         match name {
             b"redis-ver" | b"valkey-ver" => {
-                let made_it = |version: &Model| version.numbers().0 == text;
-                let known = Model::ALL.iter().map(|(version, ..)| *version).find(made_it);
+                let made_it = |version: &Version| version.numbers().0 == text;
+                let known = Version::ALL.iter().map(|(version, ..)| *version).find(made_it);
                 self.aux.made_by = known.unwrap_or_default();
             }
             b"ctime" => self.aux.created_s = text.parse().unwrap_or_default(),

@@ -1,6 +1,6 @@
 //! The payloads of DUMP and RESTORE, and of FUNCTION DUMP and FUNCTION RESTORE.
 
-use rcsim_protocol::Model;
+use rcsim_protocol::Version;
 
 use super::checksum::checksum;
 use super::reader::RdbReader;
@@ -26,7 +26,7 @@ pub enum RestoreError {
 }
 
 /// Serializes a value as DUMP does in this server version.
-pub fn dump(value: &Value, options: impl Into<RdbOptions>, server: Model) -> Vec<u8> {
+pub fn dump(value: &Value, options: impl Into<RdbOptions>, server: Version) -> Vec<u8> {
     let mut writer = RdbWriter::new(server, options);
     writer.byte(save::type_of(value, server));
     save::write_value(&mut writer, value);
@@ -41,14 +41,14 @@ fn with_footer(mut writer: RdbWriter) -> Vec<u8> {
 }
 
 /// Serializes the function libraries as FUNCTION DUMP does.
-pub fn dump_functions(functions: &Functions, compression: bool, server: Model) -> Vec<u8> {
+pub fn dump_functions(functions: &Functions, compression: bool, server: Version) -> Vec<u8> {
     let mut writer = RdbWriter::new(server, compression);
     save::write_functions(&mut writer, functions);
     with_footer(writer)
 }
 
 /// Decodes a FUNCTION DUMP payload. The error texts are those of Redis.
-pub fn restore_functions(payload: &[u8], server: Model) -> Result<Functions, String> {
+pub fn restore_functions(payload: &[u8], server: Version) -> Result<Functions, String> {
     let body = body_len(payload, server).map_err(|error| error.to_string())?;
     let mut reader = RdbReader::new(&payload[..body]);
     let mut functions = Functions::default();
@@ -65,7 +65,7 @@ pub fn restore_functions(payload: &[u8], server: Model) -> Result<Functions, Str
 }
 
 /// Validates a payload's footer, and returns the length of the payload without it.
-fn body_len(payload: &[u8], server: Model) -> Result<usize, RestoreError> {
+fn body_len(payload: &[u8], server: Version) -> Result<usize, RestoreError> {
     let body = payload.len().checked_sub(FOOTER).ok_or(RestoreError::VersionOrChecksum)?;
     let version = u16::from_le_bytes([payload[body], payload[body + 1]]);
     let (content, sum) = payload.split_at(body + 2);
@@ -74,12 +74,12 @@ fn body_len(payload: &[u8], server: Model) -> Result<usize, RestoreError> {
 }
 
 /// Decodes a DUMP payload as this server version does. As in Redis, extra bytes before the footer are ignored.
-pub fn restore(payload: &[u8], server: Model) -> Result<Value, RestoreError> {
+pub fn restore(payload: &[u8], server: Version) -> Result<Value, RestoreError> {
     restore_within(payload, server, u64::MAX)
 }
 
 /// Like [`restore`], for a value whose [footprint](Value::footprint) is at most `room`.
-pub fn restore_within(payload: &[u8], server: Model, room: u64) -> Result<Value, RestoreError> {
+pub fn restore_within(payload: &[u8], server: Version, room: u64) -> Result<Value, RestoreError> {
     body_len(payload, server)?;
     let mut reader = RdbReader::within(payload, room);
     match reader.byte().and_then(|kind| load::read_value(&mut reader, kind, server)) {
@@ -98,10 +98,10 @@ mod tests {
     fn a_short_payload_cannot_fill_the_memory() {
         let list: ListValue = std::iter::repeat_n(Bytes::from(&b"1"[..]), 1000).collect();
         for value in [Value::String(vec![0; 100_000].into()), list.into()] {
-            let payload = dump(&value, true, Model::default());
+            let payload = dump(&value, true, Version::default());
             assert!(payload.len() < 2000);
-            assert_eq!(restore_within(&payload, Model::default(), 90_000), Err(RestoreError::TooLarge));
-            assert_eq!(restore_within(&payload, Model::default(), 110_000), Ok(value));
+            assert_eq!(restore_within(&payload, Version::default(), 90_000), Err(RestoreError::TooLarge));
+            assert_eq!(restore_within(&payload, Version::default(), 110_000), Ok(value));
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use rcsim_protocol::{Change, Model, Slot};
+use rcsim_protocol::{Change, Slot, Version};
 
 use super::SlotImport;
 use super::aux_fields::{Aux, AuxReader};
@@ -56,7 +56,7 @@ pub struct LoadedKey {
 /// Loads an RDB file as this server version does, and ignores bytes after its end. Keys that expired before
 /// `skip_expired_before_ms` are skipped. A master passes its current time; a replica passes `None`, and so does any node
 /// for the base of an append-only file (RB-6).
-pub fn load(bytes: &[u8], skip_expired_before_ms: Option<i64>, server: Model) -> Result<Loaded, RdbError> {
+pub fn load(bytes: &[u8], skip_expired_before_ms: Option<i64>, server: Version) -> Result<Loaded, RdbError> {
     let mut reader = RdbReader::new(bytes);
     let version = read_header(&mut reader, server)?;
     let has_databases = server.has(Change::DatabasesAreCounted);
@@ -70,7 +70,7 @@ pub fn load(bytes: &[u8], skip_expired_before_ms: Option<i64>, server: Model) ->
 pub fn load_standalone(
     bytes: &[u8],
     skip_expired_before_ms: Option<i64>,
-    server: Model,
+    server: Version,
 ) -> Result<Loaded, RdbError> {
     let mut reader = RdbReader::new(bytes);
     let version = read_header(&mut reader, server)?;
@@ -89,7 +89,7 @@ pub fn load_any(bytes: &[u8]) -> Result<Loaded, RdbError> {
         return Err(reader.fault(RdbFault::Signature));
     }
     let names_valkey = head.starts_with(b"VALKEY");
-    let mut versions = Model::ALL.iter().rev().map(|(version, ..)| *version);
+    let mut versions = Version::ALL.iter().rev().map(|(version, ..)| *version);
     let newest = versions
         .find(|version| version.has(Change::RdbSignatureIsValkey) == names_valkey && version.is_newest());
     let server = newest.expect("each signature has a newest version");
@@ -102,7 +102,7 @@ pub fn load_any(bytes: &[u8]) -> Result<Loaded, RdbError> {
 #[derive(Clone, Copy)]
 struct Loader {
     skip_expired_before_ms: Option<i64>,
-    server: Model,
+    server: Version,
     has_databases: bool,
 }
 
@@ -207,7 +207,7 @@ fn read_import(reader: &mut RdbReader<'_>) -> Result<SlotImport, RdbError> {
 
 /// Reads the nine-byte header, signature and RDB version, and returns the version. Only Valkey knows the signature
 /// VALKEY.
-fn read_header(reader: &mut RdbReader<'_>, server: Model) -> Result<i64, RdbError> {
+fn read_header(reader: &mut RdbReader<'_>, server: Version) -> Result<i64, RdbError> {
     let head: [u8; 9] = reader.array()?;
     let of_valkey = if server.has(Change::RdbNamesValkey) { head.strip_prefix(b"VALKEY") } else { None };
     let Some(number) = head.strip_prefix(b"REDIS").or(of_valkey) else {
@@ -235,7 +235,7 @@ fn verify_checksum(reader: &mut RdbReader<'_>, bytes: &[u8], version: i64) -> Re
 }
 
 /// Reads the next value, which has the RDB type `kind`.
-pub(super) fn read_value(reader: &mut RdbReader<'_>, kind: u8, server: Model) -> Result<Value, RdbError> {
+pub(super) fn read_value(reader: &mut RdbReader<'_>, kind: u8, server: Version) -> Result<Value, RdbError> {
     let knows_later = server.has(Change::SetsArePacked);
     Ok(match kind {
         opcode::STRING => Value::String(reader.string()?.into()),

@@ -1,6 +1,6 @@
 //! Writing an RDB file.
 
-use rcsim_protocol::{Change, Model};
+use rcsim_protocol::{Change, Version};
 
 use super::aux_fields::Aux;
 use super::checksum::checksum;
@@ -103,7 +103,7 @@ fn write_record(writer: &mut RdbWriter, record: RecordRef<'_>) {
 }
 
 /// The RDB type byte for a value.
-pub(super) fn type_of(value: &Value, server: Model) -> u8 {
+pub(super) fn type_of(value: &Value, server: Version) -> u8 {
     match value {
         Value::String(_) => opcode::STRING,
         Value::List(_) => opcode::LIST_QUICKLIST_2,

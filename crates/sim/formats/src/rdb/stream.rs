@@ -1,6 +1,6 @@
 //! The RDB encoding of streams: their nodes, IDs, and consumer groups with pending entries.
 
-use rcsim_protocol::{Change, Model};
+use rcsim_protocol::{Change, Version};
 
 use super::error::{RdbError, RdbFault};
 use super::list::read_packed;
@@ -151,7 +151,7 @@ fn read_group(reader: &mut RdbReader<'_>, kind: u8, stream: &mut StreamValue) ->
     let name = reader.string()?;
     let last_id = read_id(reader)?;
     let entries_read = match kind {
-        opcode::STREAM => stream.entries_added_up_to(last_id, Model::default()),
+        opcode::STREAM => stream.entries_added_up_to(last_id, Version::default()),
         _ => Some(reader.length()?).filter(|read| *read != UNKNOWN),
     };
     if !stream.create_group(&name, last_id, entries_read) {
@@ -195,7 +195,7 @@ mod tests {
     fn earlier_saves_change_neither_a_later_one_nor_a_snapshot() {
         let saves = |stream: &StreamValue| {
             [false, true].map(|compresses| {
-                let mut writer = RdbWriter::new(Model::ALL[0].0, compresses);
+                let mut writer = RdbWriter::new(Version::ALL[0].0, compresses);
                 write(&mut writer, stream);
                 writer.out
             })

@@ -6,7 +6,7 @@
 //! | 24 | earliest time in 8 bytes, count | time minus the earliest plus 1 as a length, 0 for none; field, value |
 //! | 25 | earliest time in 8 bytes | in one listpack: field, value, time; 0 for none |
 
-use rcsim_protocol::{Change, Model};
+use rcsim_protocol::{Change, Version};
 
 use super::collections::{ANY_SIZE, write_packed};
 use super::error::{RdbError, RdbFault};
@@ -19,7 +19,7 @@ use crate::numbers::parse_canonical_integer;
 use crate::value::{Bytes, HashValue};
 
 /// The RDB type for a hash with field TTLs in this server version; `None` for a plain hash.
-pub(super) fn type_of(hash: &HashValue, server: Model) -> Option<u8> {
+pub(super) fn type_of(hash: &HashValue, server: Version) -> Option<u8> {
     let kind = match server.has(Change::OwnFieldTtlEncoding) {
         false if hash.is_packed() => hash.supports_field_ttls().then_some(TIMED_HASH_LISTPACK),
         false => hash.next_expiry().map(|_| TIMED_HASH),
@@ -29,7 +29,7 @@ pub(super) fn type_of(hash: &HashValue, server: Model) -> Option<u8> {
 }
 
 /// Whether `kind` is an RDB type for hashes with field TTLs that this server version can read.
-pub(super) fn is_read_by(kind: u8, server: Model) -> bool {
+pub(super) fn is_read_by(kind: u8, server: Version) -> bool {
     server.has(Change::FieldsExpire)
         && match server.has(Change::OwnFieldTtlEncoding) {
             false => kind == TIMED_HASH || kind == TIMED_HASH_LISTPACK,

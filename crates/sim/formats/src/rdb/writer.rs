@@ -1,6 +1,6 @@
 //! Writing the lengths and strings of the RDB format.
 
-use rcsim_protocol::{Model, Settings};
+use rcsim_protocol::{Settings, Version};
 
 use super::lzf;
 use crate::numbers::parse_canonical_integer;
@@ -35,13 +35,13 @@ impl From<&Settings> for RdbOptions {
 pub(super) struct RdbWriter {
     pub(super) out: Vec<u8>,
     /// The version of the server that writes.
-    pub(super) server: Model,
+    pub(super) server: Version,
     pub(super) list_limits: ListLimits,
     pub(super) compresses: bool,
 }
 
 impl RdbWriter {
-    pub(super) fn new(server: Model, options: impl Into<RdbOptions>) -> RdbWriter {
+    pub(super) fn new(server: Version, options: impl Into<RdbOptions>) -> RdbWriter {
         let RdbOptions { compresses, list_node_size } = options.into();
         let list_limits = ListLimits::new(list_node_size, server);
         RdbWriter { out: Vec::new(), server, list_limits, compresses }

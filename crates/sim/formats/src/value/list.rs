@@ -6,7 +6,7 @@ use std::collections::VecDeque;
 use std::ops::Deref;
 
 use rcsim_protocol::key_hash::BASE;
-use rcsim_protocol::{Change, Model};
+use rcsim_protocol::{Change, Version};
 
 use super::Bytes;
 use super::digest::{Totals, of_bytes};
@@ -145,7 +145,7 @@ pub struct ListLimits {
 
 impl ListLimits {
     /// Interprets `list-max-listpack-size`: a number of elements, or -1 to -5 for 4 to 64 KiB.
-    pub fn new(setting: i32, version: Model) -> ListLimits {
+    pub fn new(setting: i32, version: Version) -> ListLimits {
         let is_known = setting >= -5 || version.has(Change::SetsArePacked);
         match setting {
             ..0 if is_known => {

@@ -1,7 +1,7 @@
 //! Converts a value to the plain form in which the checkers compare memory and disk contents.
 
 use rcsim_observe::{StoredEntryId, StoredGroup, StoredStream, StoredValue};
-use rcsim_protocol::{Gather, Model};
+use rcsim_protocol::{Gather, Version};
 
 use super::{EntryId, StreamValue, Value};
 use crate::numbers::float_text;
@@ -16,7 +16,7 @@ impl From<&Value> for StoredValue {
                 fields.iter().map(|(field, value)| (field.to_vec(), value.to_vec())).collect(),
             ),
             Value::SortedSet(members) => {
-                let text = |score| float_text(score, Model::default()).into_bytes();
+                let text = |score| float_text(score, Version::default()).into_bytes();
                 StoredValue::SortedSet(
                     members.iter().map(|(member, score)| (member.to_vec(), text(score))).collect(),
                 )
@@ -58,7 +58,7 @@ mod tests {
         stream.create_group(b"g", EntryId::MIN, None);
         stream.create_consumer(b"g", b"c", 0);
         for id in &ids[..2] {
-            stream.advance_group(b"g", *id, rcsim_protocol::Model::default());
+            stream.advance_group(b"g", *id, rcsim_protocol::Version::default());
             stream.deliver(b"g", *id, PendingEntry::new(bytes("c"), 0, 1));
         }
         stream.acknowledge(b"g", ids[0]);

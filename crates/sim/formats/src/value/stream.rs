@@ -26,7 +26,7 @@ pub use node::{NodeLimits, StreamNode, StreamRecord};
 pub use producers::{ProducerLimits, Producers};
 pub use trim::{DeletePolicy, StreamTrim, TrimTo};
 
-use rcsim_protocol::{Change, Model};
+use rcsim_protocol::{Change, Version};
 
 use super::Bytes;
 use super::digest::Totals;
@@ -182,7 +182,7 @@ impl StreamValue {
     }
 
     /// The number of entries ever added up to this ID; `None` if that cannot be derived.
-    pub fn entries_added_up_to(&self, id: EntryId, version: Model) -> Option<u64> {
+    pub fn entries_added_up_to(&self, id: EntryId, version: Version) -> Option<u64> {
         if self.entries_added == 0 {
             return Some(0);
         }

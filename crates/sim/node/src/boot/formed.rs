@@ -6,7 +6,7 @@
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
-use rcsim_protocol::{Epoch, Model, NodeFlags, NodeId, NodeIx};
+use rcsim_protocol::{Epoch, NodeFlags, NodeId, NodeIx, Version};
 
 use super::{LongRunning, effective_settings};
 use crate::cluster::formed::{FORMED_FOR_MS, FormedTable};
@@ -92,7 +92,7 @@ impl Node {
     }
 
     /// Sets the node ID and the version of a replica that [`Node::boot_with_synced_replica`] has added.
-    pub fn set_replica_identity_at_boot(&mut self, connection: ConnectionId, node: NodeId, version: Model) {
+    pub fn set_replica_identity_at_boot(&mut self, connection: ConnectionId, node: NodeId, version: Version) {
         self.data.set_replica_identity(connection, node, version);
     }
 

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use rcsim_observe::reason::Departure;
 use rcsim_protocol::bus::{AnnouncedNames, Extensions, Header, Heartbeat};
-use rcsim_protocol::{Change, Model, NodeFlags, NodeId, NodeIx, Registry};
+use rcsim_protocol::{Change, NodeFlags, NodeId, NodeIx, Registry, Version};
 
 use super::link::LinkId;
 use crate::cluster::Cluster;
@@ -73,7 +73,7 @@ impl Cluster {
     }
 
     /// The capability flags that I would have recorded for a peer of this version after its first messages.
-    pub(super) fn capability_flags_of(&self, version: Model) -> NodeFlags {
+    pub(super) fn capability_flags_of(&self, version: Version) -> NodeFlags {
         let mut flags = NodeFlags::NONE;
         let light = NodeFlags::LIGHT_PUBLISH | NodeFlags::LIGHT_MODULE;
         flags.set(NodeFlags::EXTENSIONS, self.has(Change::ShardIds) && version.has(Change::ShardIds));

@@ -9,8 +9,8 @@ use std::sync::Arc;
 use rcsim_observe::Event;
 use rcsim_protocol::bus::{Body, Message};
 use rcsim_protocol::{
-    Behaviour, Command, Epoch, Model, NodeAddress, NodeFlags, NodeId, NodeIx, Offset, Registry, Settings,
-    Slot, SlotSet,
+    Behaviour, Command, Epoch, NodeAddress, NodeFlags, NodeId, NodeIx, Offset, Registry, Settings, Slot,
+    SlotSet, Version,
 };
 
 use super::Cluster;
@@ -80,12 +80,12 @@ pub(crate) struct Network {
 
 impl Network {
     /// A quiet cluster of this version with default settings, apart from the node timeout.
-    pub(crate) fn new(version: Model) -> Network {
+    pub(crate) fn new(version: Version) -> Network {
         Network::with_settings(version, |_| {})
     }
 
     /// A quiet cluster whose settings `configure` has changed.
-    pub(crate) fn with_settings(version: Model, configure: impl FnOnce(&mut Settings)) -> Network {
+    pub(crate) fn with_settings(version: Version, configure: impl FnOnce(&mut Settings)) -> Network {
         let mut settings = Settings { cluster_node_timeout: TIMEOUT_MS, ..Settings::default() };
         configure(&mut settings);
         let settings = Arc::new(settings);
@@ -263,8 +263,8 @@ impl std::ops::IndexMut<NodeIx> for Network {
 }
 
 /// Every version that rcsim models.
-pub(crate) fn all_versions() -> impl Iterator<Item = Model> {
-    Model::ALL.iter().map(|(version, ..)| *version)
+pub(crate) fn all_versions() -> impl Iterator<Item = Version> {
+    Version::ALL.iter().map(|(version, ..)| *version)
 }
 
 /// The masters, their replicas, and the sibling.
@@ -278,7 +278,7 @@ pub(crate) fn ip(node: NodeIx) -> IpAddr {
 }
 
 /// The node table that all members share. Registers their IDs in an empty registry.
-pub(crate) fn formed_table(version: Model, registry: &mut Registry) -> FormedTable {
+pub(crate) fn formed_table(version: Version, registry: &mut Registry) -> FormedTable {
     let member = |node: NodeIx| {
         let shard = node.0 % 3;
         let id = |number: u32| NodeId::from_random([number.into(), 0, 0]);

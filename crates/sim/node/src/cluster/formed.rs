@@ -6,7 +6,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use rcsim_protocol::bus::AnnouncedNames;
-use rcsim_protocol::{Change, Epoch, Model, NodeAddress, NodeFlags, NodeId, NodeIx, Offset, SlotSet};
+use rcsim_protocol::{Change, Epoch, NodeAddress, NodeFlags, NodeId, NodeIx, Offset, SlotSet, Version};
 
 use super::link::LinkId;
 use super::shards::Shards;
@@ -33,7 +33,7 @@ pub struct FormedMember {
     /// The node's master, if it is a replica. The master must be a member too.
     pub master: Option<NodeIx>,
     /// The Redis or Valkey version that the node runs.
-    pub version: Model,
+    pub version: Version,
     /// The shard ID; unused in Redis 7.0.
     pub shard: NodeId,
     /// The node's config epoch.

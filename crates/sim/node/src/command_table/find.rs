@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
 use rcsim_protocol::settings::{Releases, RenamedCommands};
-use rcsim_protocol::{Change, Command, Model, Reply, key_hash};
+use rcsim_protocol::{Change, Command, Reply, Version, key_hash};
 
 use crate::command_table::flags::Flags;
 use crate::command_table::later_rows::LATER_COMMANDS;
@@ -55,7 +55,7 @@ const fn bucket_of(prefix: u64) -> usize {
 
 /// The commands of one version.
 pub(crate) struct CommandTable {
-    version: Model,
+    version: Version,
     /// The commands in the order of their names.
     commands: Vec<Declaration>,
     /// A hash table with linear probing: each bucket holds a name prefix and an index into `commands`.
@@ -65,14 +65,14 @@ pub(crate) struct CommandTable {
 impl CommandTable {
     /// The table of a version.
     #[inline(always)]
-    pub(crate) fn of(version: Model) -> &'static CommandTable {
-        static TABLES: [OnceLock<CommandTable>; Model::ALL.len()] =
-            [const { OnceLock::new() }; Model::ALL.len()];
+    pub(crate) fn of(version: Version) -> &'static CommandTable {
+        static TABLES: [OnceLock<CommandTable>; Version::ALL.len()] =
+            [const { OnceLock::new() }; Version::ALL.len()];
         TABLES[version as usize].get_or_init(|| CommandTable::build(version))
     }
 
     #[cold]
-    fn build(version: Model) -> CommandTable {
+    fn build(version: Version) -> CommandTable {
         let first = COMMANDS.iter().flat_map(Declaration::with_subcommands);
         let added = LATER.into_iter().flatten().filter(|(change, _)| version.has(*change));
         let rows = first.chain(added.flat_map(|(_, row)| row.with_subcommands()));
@@ -179,7 +179,7 @@ impl CommandTable {
 pub(crate) fn with_usual_name(
     command: Command,
     renamed: &RenamedCommands,
-    version: Model,
+    version: Version,
 ) -> Result<Command, Reply> {
     if renamed.is_empty() {
         return Ok(command);
@@ -189,7 +189,7 @@ pub(crate) fn with_usual_name(
 
 /// Looks up a simulated command of any version, without checking the number of arguments.
 fn look_up_any(command: &Command) -> Option<&'static Declaration> {
-    let mut tables = Model::ALL.iter().map(|(version, ..)| CommandTable::of(*version));
+    let mut tables = Version::ALL.iter().map(|(version, ..)| CommandTable::of(*version));
     tables.find_map(|table| table.look_up_name(command).ok()).filter(|row| row.is_simulated())
 }
 
@@ -238,7 +238,7 @@ pub fn key_words_of(command: &Command) -> u32 {
 }
 
 /// The names of all simulated commands and subcommands of a version, the latter like `config|get`.
-pub fn command_names(version: Model) -> impl Iterator<Item = &'static str> {
+pub fn command_names(version: Version) -> impl Iterator<Item = &'static str> {
     CommandTable::of(version).rows().filter(|row| row.is_simulated()).map(|row| row.name)
 }
 
@@ -250,12 +250,12 @@ pub(crate) fn satisfies_arity(arity: i32, words: usize) -> bool {
 
 /// The "unknown command" error, which quotes up to 128 bytes of the name and of the arguments.
 #[cold]
-fn unknown_command(command: &Command, version: Model) -> Reply {
+fn unknown_command(command: &Command, version: Version) -> Reply {
     let name = shown(command.name(), LONGEST_SHOWN);
     if version.has(Change::ModulesAreBundled) && is_module_command(&name) {
         return not_simulated(format_args!("the module command {}", name.to_ascii_uppercase()));
     }
-    if Releases::of(version.version()).iter().any(|release| release.has_command(command.name()))
+    if Releases::of(version).iter().any(|release| release.has_command(command.name()))
         && CommandTable::of(version).find(command.name()).is_none()
     {
         // Only a newer release of this version has the command.

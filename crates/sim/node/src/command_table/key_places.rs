@@ -2,7 +2,7 @@
 //!
 //! Rules: RD-2, RD-3.
 
-use rcsim_protocol::{Change, Command, Model};
+use rcsim_protocol::{Change, Command, Version};
 
 use crate::text::numbers::parse_canonical_integer;
 
@@ -300,7 +300,11 @@ impl KeySpec {
 }
 
 /// Resolves key flags with `variable_flags` by the arguments of the command; other flags are returned unchanged.
-pub(crate) fn resolve_variable_flags(uses: &'static str, command: &Command, version: Model) -> &'static str {
+pub(crate) fn resolve_variable_flags(
+    uses: &'static str,
+    command: &Command,
+    version: Version,
+) -> &'static str {
     let has_option = |first, options: &[&str]| {
         (first..command.len()).any(|at| options.iter().any(|it| command.is(at, it)))
     };

@@ -2,7 +2,7 @@
 //!
 //! Rules: DV-90. A test compares the resulting tables with COMMAND of the real servers.
 
-use rcsim_protocol::{Change, Model};
+use rcsim_protocol::{Change, Version};
 
 use crate::command_table::Declaration;
 use crate::command_table::flags::Flags;
@@ -69,7 +69,7 @@ const REVISIONS: &[(Change, &str, Revision)] = &[
 ];
 
 /// Applies the revisions of a version to a row.
-pub(super) fn revise(mut row: Declaration, version: Model) -> Declaration {
+pub(super) fn revise(mut row: Declaration, version: Version) -> Declaration {
     for (change, names, revision) in REVISIONS {
         if version.has(*change) && names.split(' ').any(|name| name == row.name) {
             match *revision {

@@ -2,14 +2,14 @@
 //!
 //! Rules: CM-41, DV-136.
 
-use rcsim_protocol::{Change, Command, Model, Reply};
+use rcsim_protocol::{Change, Command, Reply, Version};
 
 use crate::command_table::Declaration;
 use crate::text::arguments::not_simulated;
 
 /// The reply of a standalone server; `None` if the command's usual handler runs.
 #[cold]
-pub(super) fn reply_instead(declaration: &Declaration, command: &Command, version: Model) -> Option<Reply> {
+pub(super) fn reply_instead(declaration: &Declaration, command: &Command, version: Version) -> Option<Reply> {
     let no_cluster = || Some(Reply::err("This instance has cluster support disabled"));
     match declaration.name {
         "cluster|keyslot" if version.has(Change::KeyslotNeedsNoCluster) => None,

@@ -2,7 +2,7 @@
 //!
 //! Rules: DV-57.
 
-use rcsim_protocol::{Behaviour, Change, Command, Model, Settings};
+use rcsim_protocol::{Behaviour, Change, Command, Settings, Version};
 
 use crate::data::Data;
 use crate::data::key_events::select_database;
@@ -25,7 +25,7 @@ pub(super) fn database_count(settings: &Settings, behaviour: Behaviour) -> i64 {
 }
 
 /// Whether the server knows other databases than the first, which most versions do only without cluster mode (CM-41).
-pub(crate) fn can_have_databases(settings: &Settings, version: Model) -> bool {
+pub(crate) fn can_have_databases(settings: &Settings, version: Version) -> bool {
     !settings.cluster_enabled || version.has(Change::DatabasesAreCounted)
 }
 

@@ -5,7 +5,7 @@
 
 use rcsim_protocol::bulk::Weight;
 use rcsim_protocol::served::Room;
-use rcsim_protocol::{Change, Command, Model, Reply};
+use rcsim_protocol::{Change, Command, Reply, Version};
 
 use crate::command_table::{CommandHandler, CommandTable, DataHandler};
 use crate::context::{Clock, Context};
@@ -75,7 +75,7 @@ pub(super) enum Flush {
 
 /// Whether Redis propagates this rewritten command under the name that the client used. Other rewritten commands get
 /// their original name, regardless of `rename-command` (CF-44).
-fn keeps_client_command_name(propagated: &Command, sent: &Command, version: Model) -> bool {
+fn keeps_client_command_name(propagated: &Command, sent: &Command, version: Version) -> bool {
     let is = |name: &str| sent.is(0, name) && propagated.is(0, name);
     if is("set") {
         return !propagated.is(3, "pxat") || version.has(Change::SetExpiryKeepsName);

@@ -3,7 +3,7 @@
 //! Rules: DV-131. Such a master treats expired keys much as a writable replica does: the import source sees them, other
 //! clients do not, and only a write deletes them.
 
-use rcsim_protocol::{Change, Model, Settings};
+use rcsim_protocol::{Change, Settings, Version};
 
 use crate::data::Data;
 
@@ -17,13 +17,13 @@ pub(super) struct ImportMode {
 }
 
 impl ImportMode {
-    pub(super) fn new(settings: &Settings, version: Model) -> ImportMode {
+    pub(super) fn new(settings: &Settings, version: Version) -> ImportMode {
         let mut mode = ImportMode::default();
         mode.read_setting(settings, version);
         mode
     }
 
-    pub(super) fn read_setting(&mut self, settings: &Settings, version: Model) {
+    pub(super) fn read_setting(&mut self, settings: &Settings, version: Version) {
         self.is_set =
             version.has(Change::ImportMode) && settings.get("import-mode").as_deref() == Some("yes");
     }

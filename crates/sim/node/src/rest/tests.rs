@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use rcsim_protocol::bus::{Body, Heartbeat};
-use rcsim_protocol::{Behaviour, Command, Epoch, Model, NodeIx, ReplicationId, Settings};
+use rcsim_protocol::{Behaviour, Command, Epoch, NodeIx, ReplicationId, Settings, Version};
 
 use super::Rest;
 use crate::cluster::fake::{
@@ -88,7 +88,7 @@ fn inputs(step: Step, peers: &mut Network, links: &[Option<LinkId>]) -> Vec<Inpu
 }
 
 /// Plays a story on the member `me`. Returns the effects of each input, and how many inputs found the node at rest.
-fn play(story: &[Step], version: Model, me: NodeIx, may_rest: bool) -> (Vec<String>, usize) {
+fn play(story: &[Step], version: Version, me: NodeIx, may_rest: bool) -> (Vec<String>, usize) {
     let mut peers = Network::new(version);
     let chance = &mut Counter::default();
     let process = LongRunning {

@@ -38,7 +38,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use rcsim_protocol::settings::UserLines;
-use rcsim_protocol::{Behaviour, Change, Command, Model, Rule, Settings};
+use rcsim_protocol::{Behaviour, Change, Command, Rule, Settings, Version};
 
 use crate::cluster::Cluster;
 use crate::command_table::Declaration;
@@ -245,7 +245,7 @@ impl Server {
         self.behaviour.has(change)
     }
 
-    fn version(&self) -> Model {
+    fn version(&self) -> Version {
         self.behaviour.version
     }
 

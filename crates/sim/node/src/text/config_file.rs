@@ -10,7 +10,7 @@ use std::sync::{Arc, OnceLock};
 
 use rcsim_protocol::bus::AnnouncedNames;
 use rcsim_protocol::nodes_conf::parse;
-use rcsim_protocol::{AddressIx, Epoch, Model, NodeFlags, NodeId, NodeIx, SlotSet};
+use rcsim_protocol::{AddressIx, Epoch, NodeFlags, NodeId, NodeIx, SlotSet, Version};
 
 /// The content of a nodes.conf. It dereferences to its bytes.
 #[derive(Clone)]
@@ -54,7 +54,7 @@ pub(crate) struct LineText {
     pub(crate) names: Option<Arc<AnnouncedNames>>,
     pub(crate) client_ip: Option<NodeId>,
     pub(crate) shard: Option<NodeId>,
-    pub(crate) version: Model,
+    pub(crate) version: Version,
     /// The text before the times, and that after the link state.
     pub(crate) head: String,
     pub(crate) tail: String,

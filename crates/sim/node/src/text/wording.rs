@@ -2,7 +2,7 @@
 //!
 //! Compared with running servers: Redis 7.0.15, 8.0.6 and 8.6.3, Valkey 8.1.1, 9.0.0 and 9.1.2.
 
-use rcsim_protocol::{Change, Model, Reply};
+use rcsim_protocol::{Change, Reply, Version};
 
 /// A reply text that a later version rewords.
 #[derive(Clone, Copy, Debug)]
@@ -18,7 +18,7 @@ impl Wording {
     }
 
     /// The text in this version.
-    pub(crate) fn of(self, version: Model) -> &'static str {
+    pub(crate) fn of(self, version: Version) -> &'static str {
         if version.has(self.change) { self.after } else { self.before }
     }
 }

@@ -3,7 +3,7 @@
 use proptest::prelude::*;
 use rcsim_formats::rdb::{Aux, Loaded, LoadedKey, RdbFault, RecordRef, dump, load, restore, save};
 use rcsim_formats::value::{Bytes, DatabaseId, Functions, ListValue, Value};
-use rcsim_protocol::Model;
+use rcsim_protocol::Version;
 
 use crate::suite::decompressed::decompressed;
 
@@ -56,19 +56,19 @@ fn payloads_are_those_of_the_server_once_decompressed() {
         };
         let payload = unhex(words[2]);
         if words[0] != "old-list" {
-            let ours = dump(&value, true, Model::Redis70);
+            let ours = dump(&value, true, Version::Redis70);
             assert!(decompressed(&ours) == decompressed(&payload), "{line:.300}");
             assert!(ours.len() <= payload.len() * 5 / 4 + 8, "{} bytes: {line:.300}", ours.len());
             if decompressed(&payload).len() + 8 == payload.len() {
-                assert!(dump(&value, false, Model::Redis70) == payload, "checksum: {line:.300}");
+                assert!(dump(&value, false, Version::Redis70) == payload, "checksum: {line:.300}");
             }
             assert_eq!(
-                restore(&dump(&value, false, Model::Redis70), Model::Redis70).as_ref(),
+                restore(&dump(&value, false, Version::Redis70), Version::Redis70).as_ref(),
                 Ok(&value),
                 "uncompressed: {line:.300}"
             );
         }
-        assert_eq!(restore(&payload, Model::Redis70).as_ref(), Ok(&value), "{line:.300}");
+        assert_eq!(restore(&payload, Version::Redis70).as_ref(), Ok(&value), "{line:.300}");
         seen += 1;
     }
     assert!(seen > 80, "only {seen} payloads");
@@ -78,7 +78,7 @@ fn payloads_are_those_of_the_server_once_decompressed() {
 fn payloads_are_refused_with_the_words_of_the_server() {
     for line in PAYLOADS.lines().filter(|line| line.starts_with("refusal")) {
         let words: Vec<&str> = line.splitn(4, ' ').collect();
-        let answer = match restore(&unhex(words[2]), Model::Redis70) {
+        let answer = match restore(&unhex(words[2]), Version::Redis70) {
             Ok(_) => "ok".to_owned(),
             Err(error) => format!("ERR {error}"),
         };
@@ -91,7 +91,7 @@ fn what_a_server_saved_is_loaded_and_saved_again_to_the_same_decompressed_bytes(
     for (name, file) in
         [("data", DATA), ("empty", EMPTY), ("stream", STREAM), ("base", BASE), ("functions", FUNCTIONS)]
     {
-        let loaded = load(file, None, Model::Redis70).unwrap_or_else(|error| panic!("{name}: {error}"));
+        let loaded = load(file, None, Version::Redis70).unwrap_or_else(|error| panic!("{name}: {error}"));
         assert_eq!(loaded.length, file.len(), "{name}");
         let ours = save(&loaded.aux, &loaded.functions, refs(&loaded.records), true);
         assert!(decompressed(&ours) == decompressed(file), "{name}");
@@ -100,39 +100,42 @@ fn what_a_server_saved_is_loaded_and_saved_again_to_the_same_decompressed_bytes(
 
 #[test]
 fn rb_4_a_snapshot_carries_its_point_of_the_stream() {
-    let stream =
-        load(STREAM, None, Model::Redis70).expect("it is whole").aux.stream.expect("its maker had a replica");
+    let stream = load(STREAM, None, Version::Redis70)
+        .expect("it is whole")
+        .aux
+        .stream
+        .expect("its maker had a replica");
     assert!(stream.offset.0 > 0, "{stream:?}");
-    assert_eq!(load(DATA, None, Model::Redis70).expect("it is whole").aux.stream, None);
-    assert!(load(BASE, None, Model::Redis70).expect("it is whole").aux.aof_base);
+    assert_eq!(load(DATA, None, Version::Redis70).expect("it is whole").aux.stream, None);
+    assert!(load(BASE, None, Version::Redis70).expect("it is whole").aux.aof_base);
 }
 
 #[test]
 fn dv_68_redis_7_4_announces_the_slot_of_keys() {
     // Slot 15495 with one key, none of which expires; then the key, and no checksum.
     let file = [&b"REDIS0012\xfe\0\xfb\x01\0\xf4\x7c\x87\x01\0"[..], b"\0\x01a\x01b\xff", &[0; 8]].concat();
-    let loaded = load(&file, None, Model::Redis74).map(|loaded| keys(&loaded));
+    let loaded = load(&file, None, Version::Redis74).map(|loaded| keys(&loaded));
     assert_eq!(loaded, Ok(vec!["a".to_owned()]));
 }
 
 #[test]
 fn rb_6_a_master_leaves_out_what_has_expired() {
-    let all = load(DATA, None, Model::Redis70).expect("it is whole");
+    let all = load(DATA, None, Version::Redis70).expect("it is whole");
     assert_eq!(keys(&all), ["12", "greeting", "late", "list", "long", "nodes", "number"]);
     let at = 4_102_444_800_123;
     assert_eq!(
-        load(DATA, Some(at), Model::Redis70).expect("it is whole"),
+        load(DATA, Some(at), Version::Redis70).expect("it is whole"),
         all,
         "it expires when its time is over"
     );
-    let later = load(DATA, Some(at + 1), Model::Redis70).expect("it is whole");
+    let later = load(DATA, Some(at + 1), Version::Redis70).expect("it is whole");
     assert_eq!(later.expired.len(), 1);
     assert_eq!(keys(&later), ["12", "greeting", "list", "long", "nodes", "number"]);
 }
 
 #[test]
 fn rb_6_damage_is_told_with_its_place() {
-    let fault = |bytes: &[u8]| load(bytes, None, Model::Redis70).expect_err("it is damaged");
+    let fault = |bytes: &[u8]| load(bytes, None, Version::Redis70).expect_err("it is damaged");
     let head = |text: &str, body: &[u8]| [text.as_bytes(), body].concat();
     assert_eq!(fault(b"RUDIS0010").fault, RdbFault::Signature);
     assert_eq!(fault(b"REDIS0011").fault, RdbFault::Version(11));
@@ -150,7 +153,10 @@ fn rb_6_damage_is_told_with_its_place() {
     *wrong.last_mut().expect("there is a checksum") ^= 1;
     assert!(matches!(fault(&wrong).fault, RdbFault::Checksum { .. }));
     let unchecked = head("REDIS0010", b"\x00\x01a\x01b\xff\0\0\0\0\0\0\0\0");
-    assert_eq!(load(&unchecked, None, Model::Redis70).expect("zero stands for no checksum").records.len(), 1);
+    assert_eq!(
+        load(&unchecked, None, Version::Redis70).expect("zero stands for no checksum").records.len(),
+        1
+    );
 }
 
 fn any_bytes() -> impl Strategy<Value = Bytes> {
@@ -186,11 +192,11 @@ proptest! {
 
     #[test]
     fn what_is_saved_is_loaded_again(records in any_records(), compression in any::<bool>()) {
-        let aux = Aux { made_by: Model::Redis70, created_s: 1_700_000_000, used_memory: 1 << 20, aof_base: true, ..Aux::default() };
+        let aux = Aux { made_by: Version::Redis70, created_s: 1_700_000_000, used_memory: 1 << 20, aof_base: true, ..Aux::default() };
         let functions = Functions::default();
         let file = save(&aux, &functions, refs(&records), compression);
         let length = file.len();
-        prop_assert_eq!(load(&file, None, Model::Redis70), Ok(Loaded { aux, functions, records, expired: Vec::new(), length }));
+        prop_assert_eq!(load(&file, None, Version::Redis70), Ok(Loaded { aux, functions, records, expired: Vec::new(), length }));
     }
 
     #[test]
@@ -199,25 +205,25 @@ proptest! {
     ) {
         let mut file = save(&Aux::default(), &Functions::default(), refs(&records), true);
         let place = place.index(file.len());
-        let error = load(&file[..place], None, Model::Redis70).expect_err("it was cut");
+        let error = load(&file[..place], None, Version::Redis70).expect_err("it was cut");
         prop_assert_eq!(&error.fault, &RdbFault::Truncated);
         prop_assert!(error.offset <= place as u64);
         file[place] ^= change;
         // Its version may become one that had no checksum.
         prop_assume!(!(5..9).contains(&place));
-        prop_assert!(load(&file, None, Model::Redis70).is_err(), "byte {} changed", place);
+        prop_assert!(load(&file, None, Version::Redis70).is_err(), "byte {} changed", place);
     }
 
     #[test]
     fn a_value_travels(value in any_value()) {
-        prop_assert_eq!(restore(&dump(&value, true, Model::Redis70), Model::Redis70), Ok(value.clone()));
-        prop_assert_eq!(restore(&dump(&value, false, Model::Redis70), Model::Redis70), Ok(value));
+        prop_assert_eq!(restore(&dump(&value, true, Version::Redis70), Version::Redis70), Ok(value.clone()));
+        prop_assert_eq!(restore(&dump(&value, false, Version::Redis70), Version::Redis70), Ok(value));
     }
 
     #[test]
     fn foreign_bytes_do_no_harm(bytes in prop::collection::vec(any::<u8>(), 0..300), kind in 0_u8..20) {
-        let _ = load(&bytes, None, Model::Redis70);
-        let _ = load(&[b"REDIS0004".as_slice(), &[kind, 1, b'k'], &bytes].concat(), None, Model::Redis70);
-        let _ = restore(&bytes, Model::Redis70);
+        let _ = load(&bytes, None, Version::Redis70);
+        let _ = load(&[b"REDIS0004".as_slice(), &[kind, 1, b'k'], &bytes].concat(), None, Version::Redis70);
+        let _ = restore(&bytes, Version::Redis70);
     }
 }

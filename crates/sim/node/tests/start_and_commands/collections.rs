@@ -83,8 +83,8 @@ fn those_that_wait_for_a_key_are_served_in_their_order() {
 /// The replies are those of Redis 7.0.15, 7.4.7 and 8.6.2, and of Valkey 9.0.3 and 9.1.0.
 #[test]
 fn dv_122_keys_are_served_in_the_order_in_which_they_were_filled() {
-    for (version, ..) in rcsim_protocol::Model::ALL {
-        let is_7_0 = *version == rcsim_protocol::Model::Redis70;
+    for (version, ..) in rcsim_protocol::Version::ALL {
+        let is_7_0 = *version == rcsim_protocol::Version::Redis70;
         for (waits, expected) in [
             (&["BLPOP {t}a {t}b 0"][..], if is_7_0 { "[{t}b 1]" } else { "[{t}a 2]" }),
             (&["BLMPOP 0 2 {t}a {t}b LEFT COUNT 2"], if is_7_0 { "[{t}b [1]]" } else { "[{t}a [2]]" }),

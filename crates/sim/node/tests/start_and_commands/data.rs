@@ -2,17 +2,17 @@
 
 use rcsim_node::replication::Feed;
 use rcsim_node::{ClientInput, ClientOutput, ConnectionId, Effect, Input};
-use rcsim_protocol::{Allowance, Command, Model, Settings};
+use rcsim_protocol::{Allowance, Command, Settings, Version};
 
 use super::support::Bench;
 
 /// A master that serves all slots.
 pub(super) fn master() -> Bench {
-    master_as(Model::Redis70)
+    master_as(Version::Redis70)
 }
 
 /// The same of another version.
-pub(super) fn master_as(version: Model) -> Bench {
+pub(super) fn master_as(version: Version) -> Bench {
     let settings = Settings { enable_debug_command: Allowance::Local, ..Settings::default() };
     Bench::boot_as(version, settings).serving()
 }

@@ -1,13 +1,13 @@
 //! The several databases of a Valkey 9 cluster (DV-57). The replies are those of Valkey 9.1.0.
 
-use rcsim_protocol::{Model, Reply, Settings};
+use rcsim_protocol::{Reply, Settings, Version};
 
 use super::following::{from_master, stream};
 use super::support::{Bench, IDS};
 
 /// A member of a formed cluster with four databases. The slots of the keys `b` and `bar` belong to member 0.
 fn member(index: usize) -> Bench {
-    Bench::formed_with(index, Model::Valkey91, |settings: &mut Settings| settings.cluster_databases = 4)
+    Bench::formed_with(index, Version::Valkey91, |settings: &mut Settings| settings.cluster_databases = 4)
 }
 
 fn run(node: &mut Bench, commands: &[&str]) {

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rcsim_protocol::{Model, Reply};
+use rcsim_protocol::{Reply, Version};
 
 use super::support::Bench;
 
@@ -33,7 +33,7 @@ fn lines(reply: &Reply, lines: &mut Vec<String>) {
 }
 
 /// The captured line of each command and subcommand of a version, by its name, such as `config get`.
-pub(super) fn captured(version: Model) -> BTreeMap<&'static str, &'static str> {
+pub(super) fn captured(version: Version) -> BTreeMap<&'static str, &'static str> {
     let later = CAPTURED_LATER.lines().filter_map(|line| line.split_once(": "));
     let later = later.filter(|(versions, _)| versions.split(' ').any(|name| name == version.name()));
     let lines = CAPTURED.lines().filter(|line| !line.starts_with('#')).chain(later.map(|(_, line)| line));
@@ -42,7 +42,7 @@ pub(super) fn captured(version: Model) -> BTreeMap<&'static str, &'static str> {
 
 #[test]
 fn dv_90_every_command_is_declared_as_in_the_server_of_the_version() {
-    for (version, ..) in Model::ALL {
+    for (version, ..) in Version::ALL {
         let Reply::Array(all) = Bench::formed_as(0, *version).ask("COMMAND") else { panic!("an array") };
         let mut declared = Vec::new();
         all.iter().for_each(|command| lines(command, &mut declared));
@@ -83,7 +83,7 @@ fn cm_1_command_answers_what_libraries_ask() {
 
 #[test]
 fn cm_1_every_command_is_found_in_any_case_and_documented() {
-    for (version, ..) in Model::ALL {
+    for (version, ..) in Version::ALL {
         let mut node = Bench::formed_as(0, *version);
         let Reply::Array(all) = node.ask("COMMAND LIST") else { panic!("an array") };
         for name in all.iter().map(ToString::to_string) {

@@ -3,7 +3,7 @@
 use rcsim_formats::rdb;
 use rcsim_node::DiskStep;
 use rcsim_node::keyspace::{HashValue, KeyEntry, Keyspace, PackLimits};
-use rcsim_protocol::{Command, Model, Reply, RespVersion};
+use rcsim_protocol::{Command, Reply, RespVersion, Version};
 
 use super::data::master_as;
 use super::following::{self, from_master};
@@ -11,7 +11,7 @@ use super::recorded::assert_replies_stream_and_events;
 use super::support::Bench;
 
 const RECORDED: &str = include_str!("../data/fields-later.txt");
-const VERSIONS: [Model; 4] = [Model::Redis74, Model::Redis8, Model::Valkey90, Model::Valkey91];
+const VERSIONS: [Version; 4] = [Version::Redis74, Version::Redis8, Version::Valkey90, Version::Valkey91];
 
 pub(super) fn told(node: &mut Bench, command: &str) -> String {
     node.ask(command).as_received(RespVersion::Resp2).to_string()
@@ -37,9 +37,9 @@ fn dv_82_payloads_of_each_family_are_read_and_written() {
     let of_valkey =
         "16030161c001ffffffffffffffff0162c00205d8c32cbb0300000163c00300d8c32cbb0300005000d7801aaf4e626648";
     for (version, other, entries, hex) in [
-        (Model::Redis74, Model::Valkey90, 128, listpack),
-        (Model::Redis74, Model::Valkey90, 1, table),
-        (Model::Valkey90, Model::Redis8, 128, of_valkey),
+        (Version::Redis74, Version::Valkey90, 128, listpack),
+        (Version::Redis74, Version::Valkey90, 1, table),
+        (Version::Valkey90, Version::Redis8, 128, of_valkey),
     ] {
         let mut node = master_as(version);
         let payload = bytes(hex);
@@ -95,8 +95,8 @@ fn dv_82_a_replica_hides_an_expired_field_until_its_master_deletes_it() {
 #[test]
 fn dv_82_a_rewritten_append_only_file_keeps_the_times() {
     for (version, expected) in [
-        (Model::Redis74, "SELECT 0 HMSET h b 2 HPEXPIREAT h 4102444800000 FIELDS 1 b HMSET h a 1 c 3"),
-        (Model::Valkey90, "SELECT 0 HSETEX h PXAT 4102444800000 FIELDS 1 b 2 HMSET h a 1 c 3"),
+        (Version::Redis74, "SELECT 0 HMSET h b 2 HPEXPIREAT h 4102444800000 FIELDS 1 b HMSET h a 1 c 3"),
+        (Version::Valkey90, "SELECT 0 HSETEX h PXAT 4102444800000 FIELDS 1 b 2 HMSET h a 1 c 3"),
     ] {
         let mut node = master_as(version);
         node.ask("HSET h a 1 b 2 c 3");
@@ -132,10 +132,10 @@ fn dv_82_the_digest_of_the_data_has_the_times_of_fields() {
 
 #[test]
 fn dv_82_clients_and_users_find_the_commands_only_in_versions_that_have_them() {
-    let mut old = master_as(Model::Valkey81);
+    let mut old = master_as(Version::Valkey81);
     assert_eq!(told(&mut old, "COMMAND INFO httl"), "[(nil)]");
     assert!(told(&mut old, "HTTL h FIELDS 1 a").starts_with("-ERR unknown command"));
-    let mut node = master_as(Model::Redis8);
+    let mut node = master_as(Version::Redis8);
     assert!(told(&mut node, "COMMAND INFO httl").starts_with("[[httl -5 "));
     assert_eq!(told(&mut node, "COMMAND GETKEYS MSETEX 2 a 1 b 2 NX"), "[a b]");
     node.ask("ACL SETUSER default -@write");

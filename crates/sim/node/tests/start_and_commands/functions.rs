@@ -6,7 +6,7 @@ use rcsim_node::keyspace::{Functions, Keyspace};
 use rcsim_node::replication::{BulkPiece, Feed, StreamChunk};
 use rcsim_node::{ClientInput, ConnectionId, DiskStep, Effect, Files, Input};
 use rcsim_observe::reason::ExitCause;
-use rcsim_protocol::{Command, Model, Reply, RespVersion, Settings};
+use rcsim_protocol::{Command, Reply, RespVersion, Settings, Version};
 
 use super::data::{attach_replica, master, master_as, stream};
 use super::following::{from_master, in_transfer, loading, snapshot_with};
@@ -41,7 +41,9 @@ fn shop() -> Bench {
 
 #[test]
 fn cm_33_dv_81_functions_answer_as_on_the_server() {
-    for version in [Model::Redis70, Model::Redis8, Model::Valkey81, Model::Valkey90, Model::Valkey91] {
+    for version in
+        [Version::Redis70, Version::Redis8, Version::Valkey81, Version::Valkey90, Version::Valkey91]
+    {
         let mut node = master_as(version);
         node.ask_words(&["CONFIG", "SET", "save", ""]);
         let replies = replies(CAPTURED, CAPTURED_LATER, version);
@@ -50,7 +52,7 @@ fn cm_33_dv_81_functions_answer_as_on_the_server() {
             // A library is loaded anew for each call, so its local variables begin anew.
             let is_counter = ["FCALL | n1 | 0", "FCALL | n2 | 0"].contains(&command);
             // A server of 9.1.2 ends when a library logs while it loads.
-            let is_unknown = version == Model::Valkey91 && command.contains("\\nredis.log(");
+            let is_unknown = version == Version::Valkey91 && command.contains("\\nredis.log(");
             let words: Vec<String> = command.split(" | ").map(|word| word.replace("\\n", "\n")).collect();
             let reply = without_descriptions(&Command::new(&words), node.ask_command(Command::new(&words)));
             let reply = reply.as_received(RespVersion::Resp2).to_string();

@@ -1,7 +1,7 @@
 //! Keyspace notifications, compared with what a real server published (CM-34).
 
 use rcsim_node::ConnectionId;
-use rcsim_protocol::{Command, Model, Reply};
+use rcsim_protocol::{Command, Reply, Version};
 
 use super::recorded::assert_replies_stream_and_events;
 use super::support::Bench;
@@ -99,7 +99,7 @@ fn cm_34_the_timer_tells_of_keys_that_expire() {
 
 #[test]
 fn dv_132_overwrites_are_announced_as_by_the_server() {
-    assert_replies_stream_and_events(include_str!("../data/overwrites-8.6.2.txt"), Model::Redis8);
+    assert_replies_stream_and_events(include_str!("../data/overwrites-8.6.2.txt"), Version::Redis8);
 }
 
 #[test]
@@ -116,7 +116,7 @@ fn cm_34_lcs_announces_a_missing_key_although_the_other_has_the_wrong_type() {
 
 #[test]
 fn dv_82_valkey_announces_a_hash_that_is_created_with_expired_fields_as_new() {
-    let mut node = Bench::formed_as(0, Model::Valkey91);
+    let mut node = Bench::formed_as(0, Version::Valkey91);
     node.ask("CONFIG SET notify-keyspace-events KAn");
     let subscriber = node.connect(2);
     node.try_ask_as(subscriber, "PSUBSCRIBE __key*");

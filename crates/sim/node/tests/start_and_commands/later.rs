@@ -4,13 +4,13 @@ use std::net::SocketAddr;
 
 use rcsim_node::{BusInput, ClientInput, DiskStep, Effect, Input};
 use rcsim_observe::reason::ExitCause;
-use rcsim_protocol::{Command, Model};
+use rcsim_protocol::{Command, Version};
 
 use super::replication::{REPLICA, streamed};
 use super::support::{Bench, IDS};
 
 /// The first master, with a replica that has everything.
-fn master(version: Model, of_replica: Model) -> Bench {
+fn master(version: Version, of_replica: Version) -> Bench {
     let mut master = Bench::formed_as(0, version);
     let remote: SocketAddr = "127.0.0.1:40001".parse().expect("an address");
     master.node.boot_with_synced_replica(REPLICA, remote, 22175);
@@ -22,9 +22,9 @@ fn master(version: Model, of_replica: Model) -> Bench {
 fn dv_23_setslot_waits_for_replicas_that_understand_it() {
     let setslot = format!("CLUSTER SETSLOT 5 MIGRATING {}", IDS[1]);
     for (version, replica, waits) in [
-        (Model::Valkey81, Model::Valkey81, true),
-        (Model::Valkey81, Model::Redis74, false),
-        (Model::Redis8, Model::Redis8, false),
+        (Version::Valkey81, Version::Valkey81, true),
+        (Version::Valkey81, Version::Redis74, false),
+        (Version::Redis8, Version::Redis8, false),
     ] {
         let mut master = master(version, replica);
         let reply = master.try_ask(&setslot);
@@ -42,7 +42,7 @@ fn dv_23_setslot_waits_for_replicas_that_understand_it() {
 
 #[test]
 fn dv_23_in_a_transaction_it_ends_the_process() {
-    let mut master = master(Model::Valkey91, Model::Valkey91);
+    let mut master = master(Version::Valkey91, Version::Valkey91);
     master.ask("MULTI");
     master.ask(&format!("CLUSTER SETSLOT 5 MIGRATING {}", IDS[1]));
     master.try_ask("EXEC");
@@ -52,8 +52,8 @@ fn dv_23_in_a_transaction_it_ends_the_process() {
 #[test]
 fn dv_50_a_leaving_master_names_its_successor_last() {
     let word = format!("CLUSTER FAILOVER FORCE REPLICAID {}", IDS[5]);
-    for (replica, names) in [(Model::Valkey90, true), (Model::Valkey81, false)] {
-        let mut master = master(Model::Valkey91, replica);
+    for (replica, names) in [(Version::Valkey90, true), (Version::Valkey81, false)] {
+        let mut master = master(Version::Valkey91, replica);
         master.try_ask("SHUTDOWN FAILOVER");
         assert_eq!(master.exit(), Some(ExitCause::Shutdown));
         assert_eq!(streamed(&master).last() == Some(&word), names, "{replica}");
@@ -62,7 +62,7 @@ fn dv_50_a_leaving_master_names_its_successor_last() {
 
 #[test]
 fn dv_50_a_signal_does_what_the_setting_says() {
-    let mut master = master(Model::Valkey91, Model::Valkey91);
+    let mut master = master(Version::Valkey91, Version::Valkey91);
     master.ask_words(&["CONFIG", "SET", "shutdown-on-sigterm", "nosave failover"]);
     let setting = master.ask("CONFIG GET shutdown-on-sigterm").to_string();
     assert_eq!(setting, "shutdown-on-sigterm=nosave failover ");
@@ -74,7 +74,7 @@ fn dv_50_a_signal_does_what_the_setting_says() {
 
 #[test]
 fn dv_75_flushslot_empties_a_slot_and_goes_to_the_replicas_as_it_is() {
-    let mut master = master(Model::Valkey90, Model::Valkey90);
+    let mut master = master(Version::Valkey90, Version::Valkey90);
     master.ask("SET {06S}a 1");
     master.ask("SET {06S}b 1");
     let refused = "ERR Invalid or out of range slot";
@@ -89,7 +89,7 @@ fn dv_75_flushslot_empties_a_slot_and_goes_to_the_replicas_as_it_is() {
 
 #[test]
 fn dv_30_slot_stats_list_slots_by_their_keys() {
-    let mut master = Bench::formed_as(0, Model::Valkey81);
+    let mut master = Bench::formed_as(0, Version::Valkey81);
     for key in ["{06S}a", "{06S}b", "k3"] {
         master.ask(&format!("SET {key} 1"));
     }
@@ -104,7 +104,7 @@ fn dv_30_slot_stats_list_slots_by_their_keys() {
 
 #[test]
 fn dv_75_a_client_names_its_library_where_that_is_known() {
-    for (version, known) in [(Model::Redis70, false), (Model::Redis74, true), (Model::Valkey81, true)] {
+    for (version, known) in [(Version::Redis70, false), (Version::Redis74, true), (Version::Valkey81, true)] {
         let mut node = Bench::formed_as(0, version);
         let reply = node.ask("CLIENT SETINFO LIB-NAME jedis");
         assert_eq!(!reply.is_error(), known, "{version}: {reply}");
@@ -118,7 +118,7 @@ fn dv_75_a_client_names_its_library_where_that_is_known() {
 
 #[test]
 fn dv_28_waitaof_counts_the_replicas_that_have_the_write_on_their_disks() {
-    let mut master = master(Model::Valkey91, Model::Valkey91);
+    let mut master = master(Version::Valkey91, Version::Valkey91);
     let tell = |master: &mut Bench, words: &[&str]| {
         master.input(Input::Client(REPLICA, ClientInput::Command(Command::new(words))));
         master.replies().iter().map(ToString::to_string).collect::<Vec<_>>()
@@ -144,7 +144,7 @@ fn dv_28_waitaof_counts_the_replicas_that_have_the_write_on_their_disks() {
 
 #[test]
 fn dv_75_a_client_may_read_keys_without_using_them() {
-    let mut node = Bench::formed_as(0, Model::Redis8);
+    let mut node = Bench::formed_as(0, Version::Redis8);
     // Its slot is 3300.
     node.ask("SET b 1");
     assert_eq!(node.ask("CLIENT NO-TOUCH ON").to_string(), "OK");
@@ -158,7 +158,7 @@ fn dv_75_a_client_may_read_keys_without_using_them() {
 
 #[test]
 fn dv_4_nodes_conf_is_replaced_by_a_synced_new_file_but_in_7_0() {
-    for (version, ..) in Model::ALL {
+    for (version, ..) in Version::ALL {
         let mut bench = Bench::formed_as(0, *version);
         bench.try_ask("CLUSTER SAVECONFIG");
         let steps = bench.effects.iter().find_map(|effect| match effect {
@@ -166,7 +166,7 @@ fn dv_4_nodes_conf_is_replaced_by_a_synced_new_file_but_in_7_0() {
             _ => None,
         });
         match steps.expect("it is saved") {
-            [DiskStep::WriteOver { file, .. }, ..] if *version == Model::Redis70 => {
+            [DiskStep::WriteOver { file, .. }, ..] if *version == Version::Redis70 => {
                 assert_eq!(file, "nodes.conf")
             }
             [
@@ -175,7 +175,7 @@ fn dv_4_nodes_conf_is_replaced_by_a_synced_new_file_but_in_7_0() {
                 DiskStep::Fsync { file },
                 DiskStep::Rename { from, to },
                 DiskStep::FsyncDirectory,
-            ] if *version != Model::Redis70 => {
+            ] if *version != Version::Redis70 => {
                 assert!(file == from && from != to && to == "nodes.conf", "{version}");
             }
             other => panic!("{version}: {other:?}"),
@@ -185,7 +185,7 @@ fn dv_4_nodes_conf_is_replaced_by_a_synced_new_file_but_in_7_0() {
 
 #[test]
 fn dv_52_valkey_9_pauses_between_attempts_to_connect() {
-    for (version, ..) in Model::ALL {
+    for (version, ..) in Version::ALL {
         let mut bench = Bench::formed_as(0, *version);
         bench.ask("CONFIG SET cluster-node-timeout 15000");
         bench.ask("CLUSTER MEET 127.0.0.1 7999");
@@ -202,7 +202,7 @@ fn dv_52_valkey_9_pauses_between_attempts_to_connect() {
             }
         }
         // Real servers 9.0.3 and 9.1.0 dial every 800 ms at this node timeout.
-        let is_paced = matches!(version, Model::Valkey90 | Model::Valkey91);
+        let is_paced = matches!(version, Version::Valkey90 | Version::Valkey91);
         assert_eq!(attempts, if is_paced { 5 } else { 40 }, "{version}");
     }
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use rcsim_node::{BusInput, Effect, Input};
 use rcsim_observe::Event;
 use rcsim_protocol::bus::{Body, Extensions, Header, Heartbeat, Message};
-use rcsim_protocol::{Epoch, Model, NodeFlags, NodeId, Reply, SlotSet};
+use rcsim_protocol::{Epoch, NodeFlags, NodeId, Reply, SlotSet, Version};
 
 use super::accidents::slots;
 use super::commands::plain_header;
@@ -39,7 +39,7 @@ fn believed(node: &mut Bench, member: usize) -> String {
 
 #[test]
 fn dv_25_published_messages_have_a_short_header_for_nodes_that_understand_it() {
-    for (version, is_short) in [(Model::Redis8, false), (Model::Valkey81, true)] {
+    for (version, is_short) in [(Version::Redis8, false), (Version::Valkey81, true)] {
         let mut node = Bench::formed_as(0, version);
         node.ask("PUBLISH news hello");
         let sent: Vec<(bool, u32)> =
@@ -55,7 +55,7 @@ fn dv_25_published_messages_have_a_short_header_for_nodes_that_understand_it() {
 
 #[test]
 fn dv_25_a_short_message_is_delivered_but_must_not_be_the_first_one_on_a_link() {
-    let mut node = Bench::formed_as(0, Model::Valkey91);
+    let mut node = Bench::formed_as(0, Version::Valkey91);
     let listener = node.connect(2);
     node.try_ask_as(listener, "SUBSCRIBE news");
     let nobody = node.registry.node(NodeId::NOBODY);
@@ -82,7 +82,7 @@ fn tell_secret(node: &mut Bench, secret: Option<NodeId>) {
 #[test]
 fn dv_2_valkey_sends_clients_to_the_secret_of_redis_8() {
     let secret: NodeId = IDS[5].parse().expect("40 hex digits");
-    let mut node = Bench::formed_as(0, Model::Valkey91);
+    let mut node = Bench::formed_as(0, Version::Valkey91);
     tell_secret(&mut node, Some(secret));
     let moved = format!("{secret}:22171");
     assert!(node.ask("CLUSTER NODES").to_string().contains(&format!("{} {moved}@32171", IDS[1])));
@@ -96,7 +96,7 @@ fn dv_2_valkey_sends_clients_to_the_secret_of_redis_8() {
 
 #[test]
 fn dv_2_the_smallest_secret_becomes_that_of_all_nodes_of_redis_8() {
-    let mut node = Bench::formed_as(0, Model::Redis8);
+    let mut node = Bench::formed_as(0, Version::Redis8);
     let told = |node: &mut Bench| {
         ping(node, 1, None, 2, slots(5461, 10922));
         let sent = node.sent().into_iter().find_map(|(_, message)| message.heartbeat().cloned());
@@ -113,12 +113,12 @@ fn dv_2_the_smallest_secret_becomes_that_of_all_nodes_of_redis_8() {
 fn dv_8_a_demoted_master_names_its_successor() {
     let all = "5461-10922";
     for (version, epoch, old, successor) in [
-        (Model::Redis70, 2, "slave 3", "slave 1"),
-        (Model::Redis8, 7, "slave 3", "master - 5461-10922"),
-        (Model::Redis8, 1, "slave 3 5461-10922", "slave 1"),
-        (Model::Valkey81, 7, "slave 3 5461-10922", "master -"),
-        (Model::Valkey91, 7, "slave 3", "master - 5461-10922"),
-        (Model::Valkey91, 1, "master - 5461-10922", "slave 1"),
+        (Version::Redis70, 2, "slave 3", "slave 1"),
+        (Version::Redis8, 7, "slave 3", "master - 5461-10922"),
+        (Version::Redis8, 1, "slave 3 5461-10922", "slave 1"),
+        (Version::Valkey81, 7, "slave 3 5461-10922", "master -"),
+        (Version::Valkey91, 7, "slave 3", "master - 5461-10922"),
+        (Version::Valkey91, 1, "master - 5461-10922", "slave 1"),
     ] {
         let mut node = Bench::formed_as(0, version);
         assert_eq!(believed(&mut node, 1), format!("master - {all}"));
@@ -141,7 +141,7 @@ fn shard(node: &Bench, member: usize) -> String {
 
 #[test]
 fn dv_77_replicas_in_a_ring_keep_their_shards() {
-    for version in [Model::Valkey81, Model::Valkey90, Model::Valkey91] {
+    for version in [Version::Valkey81, Version::Valkey90, Version::Valkey91] {
         // The result must not depend on how many nodes there are.
         for forgotten in [None, Some(5)] {
             let mut node = Bench::formed_as(0, version);
@@ -164,7 +164,9 @@ fn dv_77_replicas_in_a_ring_keep_their_shards() {
 
 #[test]
 fn dv_43_a_candidate_with_old_claims_is_told_their_owner() {
-    for (version, is_told) in [(Model::Valkey81, false), (Model::Valkey90, true), (Model::Valkey91, true)] {
+    for (version, is_told) in
+        [(Version::Valkey81, false), (Version::Valkey90, true), (Version::Valkey91, true)]
+    {
         let mut node = Bench::formed_as(0, version);
         let header = Header {
             sender: node.member(3),
@@ -188,7 +190,7 @@ fn dv_43_a_candidate_with_old_claims_is_told_their_owner() {
 
 #[test]
 fn dv_22_a_replica_that_owns_a_slot_does_not_follow_an_empty_master_of_its_shard() {
-    let mut node = Bench::formed_as(3, Model::Valkey90);
+    let mut node = Bench::formed_as(3, Version::Valkey90);
     node.ask("CONFIG SET cluster-allow-replica-migration no");
     ping(&mut node, 2, None, 7, slots(5461, 16383));
     node.ask("CLUSTER DELSLOTS 0");
@@ -211,7 +213,7 @@ fn dv_22_a_replica_that_owns_a_slot_does_not_follow_an_empty_master_of_its_shard
 
 #[test]
 fn dv_2_a_stranger_gets_no_extensions_from_redis() {
-    for version in [Model::Redis74, Model::Redis8] {
+    for version in [Version::Redis74, Version::Redis8] {
         let mut node = Bench::formed_as(0, version);
         let link = node.node.accept_link(LOCALHOST, LOCALHOST, node.now_ms);
         let sender = node.registry.node(NodeId::from_bytes([b'z'; 40]));
@@ -224,7 +226,7 @@ fn dv_2_a_stranger_gets_no_extensions_from_redis() {
 
 #[test]
 fn dv_48_valkey_asks_for_the_votes_of_a_manual_failover_in_the_turn_that_schedules_it() {
-    for (version, is_prompt) in [(Model::Redis8, false), (Model::Valkey81, true)] {
+    for (version, is_prompt) in [(Version::Redis8, false), (Version::Valkey81, true)] {
         let mut node = Bench::formed_as(3, version);
         node.ask("CLUSTER FAILOVER");
         // One packet brings the offset of the paused master, and an epoch that is saved at the end of this turn.
@@ -244,7 +246,9 @@ fn dv_48_valkey_asks_for_the_votes_of_a_manual_failover_in_the_turn_that_schedul
 
 #[test]
 fn dv_102_the_demotion_of_another_master_is_synced() {
-    for (version, is_synced) in [(Model::Valkey81, false), (Model::Valkey90, true), (Model::Valkey91, true)] {
+    for (version, is_synced) in
+        [(Version::Valkey81, false), (Version::Valkey90, true), (Version::Valkey91, true)]
+    {
         let mut node = Bench::formed_as(0, version);
         ping(&mut node, 1, Some(2), 7, SlotSet::empty());
         assert_eq!(node.saved(), Some(is_synced), "{version}");
@@ -253,7 +257,7 @@ fn dv_102_the_demotion_of_another_master_is_synced() {
 
 #[test]
 fn dv_10_a_replica_that_leaves_a_demoted_master_syncs_nodes_conf() {
-    for version in [Model::Valkey81, Model::Valkey90, Model::Valkey91] {
+    for version in [Version::Valkey81, Version::Valkey90, Version::Valkey91] {
         let mut replica = Bench::formed_as(3, version);
         ping(&mut replica, 1, Some(2), 7, SlotSet::empty());
         assert_eq!(replica.saved(), Some(true), "{version}");
@@ -264,7 +268,7 @@ fn dv_10_a_replica_that_leaves_a_demoted_master_syncs_nodes_conf() {
 #[test]
 fn dv_125_a_new_hostname_is_saved() {
     for (version, saved) in
-        [(Model::Redis70, None), (Model::Redis74, Some(false)), (Model::Valkey91, Some(false))]
+        [(Version::Redis70, None), (Version::Redis74, Some(false)), (Version::Valkey91, Some(false))]
     {
         let mut node = Bench::formed_as(0, version);
         node.ask("CONFIG SET cluster-announce-hostname db-1");
@@ -274,7 +278,7 @@ fn dv_125_a_new_hostname_is_saved() {
 
 #[test]
 fn dv_30_slot_stats_of_redis_counts_only_keys_while_the_other_counters_are_on() {
-    let mut node = Bench::formed_as(0, Model::Redis8);
+    let mut node = Bench::formed_as(0, Version::Redis8);
     assert_eq!(node.ask("CONFIG SET cluster-slot-stats-enabled yes"), Reply::ok());
     assert!(node.ask("CLUSTER SLOT-STATS SLOTSRANGE 0 0").to_string().contains("key-count"));
     assert!(node.ask("CLUSTER SLOT-STATS ORDERBY cpu-usec").to_string().contains("simulat"));
@@ -282,7 +286,7 @@ fn dv_30_slot_stats_of_redis_counts_only_keys_while_the_other_counters_are_on() 
 
 #[test]
 fn dv_30_slot_stats_of_valkey_counts_the_bytes_of_a_slot_until_its_owner_changes() {
-    let mut node = Bench::formed_as(0, Model::Valkey91);
+    let mut node = Bench::formed_as(0, Version::Valkey91);
     let bytes = |node: &mut Bench| {
         let text = node.ask("CLUSTER SLOT-STATS SLOTSRANGE 5061 5061").to_string();
         let numbers = text.split(|letter: char| !letter.is_ascii_digit()).filter(|word| !word.is_empty());
@@ -302,7 +306,7 @@ fn dv_30_slot_stats_of_valkey_counts_the_bytes_of_a_slot_until_its_owner_changes
 
 #[test]
 fn dv_30_a_replica_counts_the_commands_of_its_master_for_their_slot() {
-    let mut replica = Bench::formed_as(5, Model::Valkey91);
+    let mut replica = Bench::formed_as(5, Version::Valkey91);
     replica.ask("CONFIG SET cluster-slot-stats-enabled yes");
     from_master(&mut replica, stream(&["SET bar v"]));
     let stats = replica.ask("CLUSTER SLOT-STATS SLOTSRANGE 5061 5061").to_string();
@@ -312,7 +316,7 @@ fn dv_30_a_replica_counts_the_commands_of_its_master_for_their_slot() {
 
 #[test]
 fn dv_127_debug_drops_all_packets_closes_their_links_and_keeps_links_closed() {
-    let mut node = Bench::formed_with(0, Model::Valkey91, |_| {});
+    let mut node = Bench::formed_with(0, Version::Valkey91, |_| {});
     for switch in [
         "DROP-CLUSTER-PACKET-FILTER -2",
         "CLOSE-CLUSTER-LINK-ON-PACKET-DROP 1",
@@ -330,18 +334,18 @@ fn dv_127_debug_drops_all_packets_closes_their_links_and_keeps_links_closed() {
     assert!(!connects(&mut node));
     node.ask("DEBUG DISABLE-CLUSTER-RECONNECTION 0");
     assert!(connects(&mut node));
-    assert!(Bench::formed_as(0, Model::Redis8).ask("DEBUG DISABLE-CLUSTER-RECONNECTION 1").is_error());
+    assert!(Bench::formed_as(0, Version::Redis8).ask("DEBUG DISABLE-CLUSTER-RECONNECTION 1").is_error());
 }
 
 #[test]
 fn dv_127_valkey_9_refuses_to_kill_the_links_to_itself() {
     let refusal = Reply::err("Cannot free cluster link(s) to myself");
     for (version, direction, expected) in [
-        (Model::Valkey90, "ALL", &refusal),
-        (Model::Valkey91, "TO", &refusal),
-        (Model::Valkey91, "sideways", &refusal),
-        (Model::Redis74, "FROM", &Reply::ok()),
-        (Model::Redis8, "ALL", &Reply::ok()),
+        (Version::Valkey90, "ALL", &refusal),
+        (Version::Valkey91, "TO", &refusal),
+        (Version::Valkey91, "sideways", &refusal),
+        (Version::Redis74, "FROM", &Reply::ok()),
+        (Version::Redis8, "ALL", &Reply::ok()),
     ] {
         let reply =
             Bench::formed_as(0, version).ask(&format!("DEBUG CLUSTERLINK KILL {direction} {}", IDS[0]));

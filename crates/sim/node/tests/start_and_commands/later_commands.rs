@@ -1,7 +1,7 @@
 //! The commands and options that later versions add (DV-90 to DV-97).
 
 use rcsim_node::DiskStep;
-use rcsim_protocol::{Command, Model, Reply};
+use rcsim_protocol::{Command, Reply, Version};
 
 use super::data::master_as;
 use super::expiring_fields::told;
@@ -14,7 +14,7 @@ const FUTURE: &str = "4102444800000";
 
 #[test]
 fn dv_91_dv_92_dv_93_dv_94_dv_95_replies_stream_and_events_are_those_of_the_servers() {
-    for (version, ..) in Model::ALL {
+    for (version, ..) in Version::ALL {
         assert_replies_stream_and_events(include_str!("../data/options-later.txt"), *version);
     }
 }
@@ -23,7 +23,7 @@ fn dv_91_dv_92_dv_93_dv_94_dv_95_replies_stream_and_events_are_those_of_the_serv
 fn dv_90_a_replica_applies_the_later_commands_of_its_version() {
     let writes = ["SET bar a", "SET bar b IFEQ a", "XADD {bar}x 1 a 1", "XDELEX {bar}x IDS 1 1"];
     for (version, expected) in
-        [(Model::Redis74, ["a", "1"]), (Model::Valkey81, ["b", "1"]), (Model::Redis8, ["b", "0"])]
+        [(Version::Redis74, ["a", "1"]), (Version::Valkey81, ["b", "1"]), (Version::Redis8, ["b", "0"])]
     {
         let mut replica = Bench::formed_as(5, version);
         replica.ask("READONLY");
@@ -34,7 +34,7 @@ fn dv_90_a_replica_applies_the_later_commands_of_its_version() {
 
 #[test]
 fn dv_91_valkey_deletes_a_key_that_is_set_with_a_past_expiry_time() {
-    for (version, keys) in [(Model::Redis8, "1"), (Model::Valkey81, "0")] {
+    for (version, keys) in [(Version::Redis8, "1"), (Version::Valkey81, "0")] {
         let mut node = master_as(version);
         node.ask("SET k a");
         assert_eq!(["SET k b GET PXAT 1", "DBSIZE"].map(|it| told(&mut node, it)), ["a", keys], "{version}");
@@ -43,7 +43,7 @@ fn dv_91_valkey_deletes_a_key_that_is_set_with_a_past_expiry_time() {
 
 #[test]
 fn dv_93_a_blocked_reader_claims_an_entry_once_it_is_idle_long_enough() {
-    let mut node = master_as(Model::Redis8);
+    let mut node = master_as(Version::Redis8);
     for command in ["XADD x 1 a 1", "XGROUP CREATE x g 0", "XREADGROUP GROUP g alice STREAMS x >"] {
         node.ask(command);
     }
@@ -58,7 +58,7 @@ fn dv_93_a_blocked_reader_claims_an_entry_once_it_is_idle_long_enough() {
 
 #[test]
 fn dv_93_an_idempotency_id_is_forgotten_after_its_duration_also_by_a_replica() {
-    let mut node = master_as(Model::Redis8);
+    let mut node = master_as(Version::Redis8);
     node.ask("CONFIG SET stream-idmp-duration 2");
     let first = node.ask("XADD x IDMP p i * a 1");
     node.pass(1500);
@@ -66,7 +66,7 @@ fn dv_93_an_idempotency_id_is_forgotten_after_its_duration_also_by_a_replica() {
     node.pass(600);
     assert_ne!(node.ask("XADD x IDMP p i * a 1"), first);
 
-    let mut replica = Bench::formed_as(5, Model::Redis8);
+    let mut replica = Bench::formed_as(5, Version::Redis8);
     replica.ask("READONLY");
     let writes = ["XADD bar IDMP p i 5-0 a 1", "XADD bar IDMP p i * a 1", "XADD bar IDMP p i 100005-0 a 1"];
     from_master(&mut replica, following::stream(&writes));
@@ -75,7 +75,7 @@ fn dv_93_an_idempotency_id_is_forgotten_after_its_duration_also_by_a_replica() {
 
 #[test]
 fn dv_93_idempotency_ids_survive_a_dump_and_an_aof_rewrite() {
-    let mut node = master_as(Model::Redis8);
+    let mut node = master_as(Version::Redis8);
     for command in [&format!("XADD x {FUTURE} a 1"), "XCFGSET x IDMP-MAXSIZE 7", "XADD x IDMP p i * a 1"] {
         node.ask(command);
     }
@@ -97,7 +97,7 @@ fn dv_93_idempotency_ids_survive_a_dump_and_an_aof_rewrite() {
 
 #[test]
 fn dv_95_client_filters_select_by_name_flags_and_age() {
-    let mut node = master_as(Model::Valkey90);
+    let mut node = master_as(Version::Valkey90);
     let [reader, idle] = [2, 3].map(|number| node.connect(number));
     node.ask_as(reader, "READONLY");
     node.ask_as(idle, "CLIENT SETNAME idle");
@@ -114,7 +114,7 @@ fn dv_95_client_filters_select_by_name_flags_and_age() {
 
 #[test]
 fn dv_95_bgsave_cancel_ends_a_running_save() {
-    let mut node = master_as(Model::Valkey81);
+    let mut node = master_as(Version::Valkey81);
     node.ask("BGSAVE");
     assert_eq!(node.info("rdb_bgsave_in_progress"), "1");
     assert_eq!(told(&mut node, "BGSAVE CANCEL"), "Background saving cancelled");
@@ -141,7 +141,7 @@ fn scan_cluster(node: &mut Bench, mut cursor: String) -> (Vec<String>, String) {
 
 #[test]
 fn dv_96_a_cluster_scan_returns_the_keys_of_a_master_and_leads_to_the_next() {
-    let mut node = Bench::formed_as(0, Model::Valkey91);
+    let mut node = Bench::formed_as(0, Version::Valkey91);
     node.ask("MSET {b}1 1 {b}2 2 {b}3 3");
     node.ask("SET bar 4");
     let (keys, end) = scan_cluster(&mut node, "0-{06S}-0".to_owned());
@@ -158,7 +158,7 @@ fn dv_96_a_cluster_scan_returns_the_keys_of_a_master_and_leads_to_the_next() {
 #[test]
 fn dv_97_a_publisher_gets_its_own_message_after_the_reply() {
     for (version, expected) in
-        [(Model::Redis70, ["[message c m]", "1"]), (Model::Redis74, ["1", "[message c m]"])]
+        [(Version::Redis70, ["[message c m]", "1"]), (Version::Redis74, ["1", "[message c m]"])]
     {
         let mut node = master_as(version);
         let client = node.connect(2);

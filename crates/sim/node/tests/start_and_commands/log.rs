@@ -1,16 +1,16 @@
 //! When the append-only file is synced (AO-5 … AO-9), and which clients wait for that (DV-28).
 
 use rcsim_node::{DiskAnswer, DiskRequest, DiskStep, DiskWaiter, Effect, Input};
-use rcsim_protocol::{Model, Settings};
+use rcsim_protocol::{Settings, Version};
 
 use super::support::Bench;
 
 /// A master with an append-only file and these settings, which serves all slots.
 fn master(pairs: &[(&str, &str)]) -> Bench {
-    master_of(Model::Redis70, pairs)
+    master_of(Version::Redis70, pairs)
 }
 
-fn master_of(version: Model, pairs: &[(&str, &str)]) -> Bench {
+fn master_of(version: Version, pairs: &[(&str, &str)]) -> Bench {
     let mut settings = Settings { save: Vec::new(), ..Settings::default() };
     for (name, value) in [("appendonly", "yes")].iter().chain(pairs) {
         settings.set(name, value).expect("a legal value");
@@ -91,7 +91,7 @@ fn ao_8_ao_9_what_was_written_during_a_rewrite_is_synced_behind_it() {
 #[test]
 fn dv_28_waitaof_is_answered_when_the_write_is_on_the_disk() {
     for (policy, waits) in [("everysec", true), ("always", false), ("no", false)] {
-        let mut node = master_of(Model::Valkey91, &[("appendfsync", policy)]);
+        let mut node = master_of(Version::Valkey91, &[("appendfsync", policy)]);
         // The first write of a second brings the fsync of that second, so the next one has to wait.
         node.input_and_serve("SET a 1");
         node.input_and_serve("SET a 2");

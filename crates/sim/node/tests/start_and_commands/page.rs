@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
-use rcsim_protocol::{Model, Settings};
+use rcsim_protocol::{Settings, Version};
 
 use super::data::master_as;
 use super::declared::captured;
@@ -104,17 +104,17 @@ const DIFFERENCES: &[(&str, &str)] = &[
 
 /// The options and modules that are not simulated: their name on the page, a version that has them, and commands whose
 /// last one uses them.
-const OTHER_GAPS: &[(&str, Model, &[&str])] = &[
-    ("`SCRIPT DEBUG YES` and `SCRIPT DEBUG SYNC`", Model::Redis70, &["SCRIPT DEBUG YES"]),
-    ("the vector sets of Redis 8: `VADD` and its family", Model::Redis8, &["VADD k VALUES 1 1 a"]),
+const OTHER_GAPS: &[(&str, Version, &[&str])] = &[
+    ("`SCRIPT DEBUG YES` and `SCRIPT DEBUG SYNC`", Version::Redis70, &["SCRIPT DEBUG YES"]),
+    ("the vector sets of Redis 8: `VADD` and its family", Version::Redis8, &["VADD k VALUES 1 1 a"]),
     (
         "the modules in the Docker image of Redis 8: `JSON.*`, `FT.*`, `TS.*`, `BF.*`, `CF.*`, `CMS.*`, `TOPK.*`, `TDIGEST.*`",
-        Model::Redis8,
+        Version::Redis8,
         &["json.get k"],
     ),
     (
         "the commands that Redis 8.8 adds: `INCREX`, `XNACK`, `ARSET` and its family",
-        Model::Redis8,
+        Version::Redis8,
         &["INCREX k"],
     ),
 ];
@@ -158,9 +158,9 @@ fn info(node: &mut Bench) -> String {
 }
 
 /// The commands of the real servers that a node cannot run, each with the versions that have it.
-fn missing_commands() -> BTreeMap<&'static str, Vec<Model>> {
+fn missing_commands() -> BTreeMap<&'static str, Vec<Version>> {
     let mut missing = BTreeMap::<_, Vec<_>>::new();
-    for (version, ..) in Model::ALL {
+    for (version, ..) in Version::ALL {
         let simulated: Vec<String> =
             rcsim_node::command_names(*version).map(|it| it.replace('|', " ")).collect();
         for name in captured(*version).into_keys().filter(|name| !simulated.iter().any(|it| it == name)) {
@@ -190,7 +190,7 @@ fn page() -> String {
     );
     for (name, versions) in missing_commands() {
         let names: Vec<&str> = versions.iter().map(|version| version.name()).collect();
-        let versions = if names.len() == Model::ALL.len() { "all".to_owned() } else { names.join(", ") };
+        let versions = if names.len() == Version::ALL.len() { "all".to_owned() } else { names.join(", ") };
         let _ = writeln!(text, "| `{}` | {versions} |", name.to_uppercase());
     }
     text += "\nThese commands and options get the same reply:\n\n";
@@ -229,6 +229,6 @@ fn dv_90_what_is_not_simulated_is_refused_by_name() {
 #[test]
 fn only_commands_that_exist_are_said_to_differ() {
     for (name, _) in DIFFERENCES {
-        assert!(Model::ALL.iter().any(|(version, ..)| captured(*version).contains_key(name)), "{name}");
+        assert!(Version::ALL.iter().any(|(version, ..)| captured(*version).contains_key(name)), "{name}");
     }
 }

@@ -1,6 +1,6 @@
 //! Replies of real servers: those of 7.0.15, and what later versions answer to the same commands.
 
-use rcsim_protocol::{Command, Model, Reply, RespVersion};
+use rcsim_protocol::{Command, Reply, RespVersion, Version};
 
 use super::data::{attach_replica, master_as, stream};
 
@@ -9,7 +9,7 @@ use super::data::{attach_replica, master_as, stream};
 pub(super) fn replies(
     first: &'static str,
     later: &'static str,
-    version: Model,
+    version: Version,
 ) -> Vec<(&'static str, &'static str)> {
     let mut own = pairs(part_of(later, version)).into_iter().peekable();
     let replies = pairs(first).into_iter().map(|(command, reply)| {
@@ -31,9 +31,9 @@ pub(super) fn without_descriptions(command: &Command, mut reply: Reply) -> Reply
     reply
 }
 
-fn part_of(later: &'static str, version: Model) -> &'static str {
+fn part_of(later: &'static str, version: Version) -> &'static str {
     let mut parts = later.split("== ").skip(1).filter_map(|part| part.split_once('\n'));
-    parts.find(|(name, _)| Model::named(name) == Some(version)).map_or("", |(_, part)| part)
+    parts.find(|(name, _)| Version::named(name) == Some(version)).map_or("", |(_, part)| part)
 }
 
 fn pairs(text: &'static str) -> Vec<(&'static str, &'static str)> {
@@ -61,12 +61,12 @@ fn without_measurements(reply: &str) -> String {
 }
 
 /// Plays a recording in which each command is followed by lines `versions: reply | replication stream | keyspace events`.
-pub(super) fn assert_replies_stream_and_events(recording: &str, version: Model) {
+pub(super) fn assert_replies_stream_and_events(recording: &str, version: Version) {
     let mut node = master_as(version);
     let replica = attach_replica(&mut node);
     let subscriber = node.connect(5);
     node.ask("CONFIG SET notify-keyspace-events EA repl-ping-replica-period 1000");
-    if version >= Model::Valkey90 {
+    if version >= Version::Valkey90 {
         node.ask("CONFIG SET lazyfree-lazy-expire yes");
     }
     node.ask_as(subscriber, "PSUBSCRIBE __keyevent*");

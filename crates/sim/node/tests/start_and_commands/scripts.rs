@@ -1,7 +1,7 @@
 //! Scripts: what they return word for word as a 7.0.15, what they may not do, and what they leave in the replication stream.
 
 use rcsim_node::{ClientInput, Input};
-use rcsim_protocol::{Command, Model, Reply, RespVersion};
+use rcsim_protocol::{Command, Reply, RespVersion, Version};
 
 use super::data::{attach_replica, master, master_as, stream};
 use super::recorded::replies;
@@ -25,7 +25,9 @@ fn eval(node: &mut Bench, script: &str, words: &str) -> String {
 
 #[test]
 fn dv_81_scripts_return_what_they_return_on_the_server() {
-    for version in [Model::Redis70, Model::Redis8, Model::Valkey81, Model::Valkey90, Model::Valkey91] {
+    for version in
+        [Version::Redis70, Version::Redis8, Version::Valkey81, Version::Valkey90, Version::Valkey91]
+    {
         let mut node = master_as(version);
         let replies = replies(CAPTURED, CAPTURED_LATER, version);
         assert!(replies.len() > 250, "{}", replies.len());
@@ -39,8 +41,8 @@ fn dv_81_scripts_return_what_they_return_on_the_server() {
 
 #[test]
 fn json_errors_bit_arguments_estimates_and_distances_are_those_of_the_server() {
-    let mut node = master_as(Model::Redis70);
-    let replies = replies(include_str!("../data/scripts-libraries.txt"), "", Model::Redis70);
+    let mut node = master_as(Version::Redis70);
+    let replies = replies(include_str!("../data/scripts-libraries.txt"), "", Version::Redis70);
     assert!(replies.len() > 50, "{}", replies.len());
     for (script, expected) in replies {
         assert_eq!(eval(&mut node, script, "").split(" script: ").next(), Some(expected), "{script}");
@@ -49,8 +51,8 @@ fn json_errors_bit_arguments_estimates_and_distances_are_those_of_the_server() {
 
 #[test]
 fn struct_and_cmsgpack_treat_edge_cases_as_the_server_does() {
-    let mut node = master_as(Model::Redis70);
-    let replies = replies(include_str!("../data/scripts-packing.txt"), "", Model::Redis70);
+    let mut node = master_as(Version::Redis70);
+    let replies = replies(include_str!("../data/scripts-packing.txt"), "", Version::Redis70);
     assert!(replies.len() > 100, "{}", replies.len());
     for (script, expected) in replies {
         assert_eq!(eval(&mut node, script, "").split(" script: ").next(), Some(expected), "{script}");
@@ -59,7 +61,7 @@ fn struct_and_cmsgpack_treat_edge_cases_as_the_server_does() {
 
 #[test]
 fn pairs_gives_a_script_no_library_that_it_may_change() {
-    let mut node = master_as(Model::Redis70);
+    let mut node = master_as(Version::Redis70);
     let reply = eval(&mut node, "local _, library = pairs(string); library.foo = 1", "");
     assert!(reply.contains("Attempt to modify a readonly table"), "{reply}");
 }
@@ -117,7 +119,7 @@ fn a_known_script_is_run_by_its_digest() {
 
 #[test]
 fn dv_75_valkey_shows_a_script() {
-    let mut node = master_as(Model::Valkey81);
+    let mut node = master_as(Version::Valkey81);
     let text = "#!lua flags=no-writes\nreturn 1";
     let digest = node.ask_words(&["SCRIPT", "LOAD", text]).to_string();
     assert_eq!(node.ask(&format!("SCRIPT SHOW {digest}")), Reply::bulk(text));

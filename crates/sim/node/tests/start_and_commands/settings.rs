@@ -1,7 +1,7 @@
 //! Settings that change what a client or a replica sees (CF-42). The expected values are those of running servers.
 
 use rcsim_node::{DiskJob, Effect};
-use rcsim_protocol::{Model, Reply, Settings};
+use rcsim_protocol::{Reply, Settings, Version};
 
 use super::data::{attach_replica, master, master_as, stream};
 use super::following::{self, from_master};
@@ -10,7 +10,7 @@ use super::support::Bench;
 #[test]
 fn cf_42_the_size_of_list_nodes_decides_the_encoding() {
     for (size, most) in [(3, 3), (0, 1), (-1, 409)] {
-        let mut node = master_as(Model::Redis74);
+        let mut node = master_as(Version::Redis74);
         assert_eq!(node.ask(&format!("CONFIG SET list-max-ziplist-size {size}")), Reply::ok());
         (0..most).for_each(|_| _ = node.ask("RPUSH l abcdefgh"));
         assert_eq!(node.ask("OBJECT ENCODING l"), Reply::bulk("listpack"), "{size}");
@@ -79,7 +79,7 @@ fn cf_42_a_replica_may_go_on_without_its_disk() {
 }
 
 /// A master of all slots with one setting.
-fn master_with(version: Model, name: &str, value: &str) -> Bench {
+fn master_with(version: Version, name: &str, value: &str) -> Bench {
     let mut settings = Settings::of(version);
     settings.set(name, value).expect("a legal value");
     Bench::boot_as(version, settings).serving()
@@ -87,7 +87,7 @@ fn master_with(version: Model, name: &str, value: &str) -> Bench {
 
 #[test]
 fn cf_44_a_renamed_command_has_only_its_new_name() {
-    let mut node = master_with(Model::Redis70, "rename-command", "SET put DEL \"\"");
+    let mut node = master_with(Version::Redis70, "rename-command", "SET put DEL \"\"");
     let script = |node: &mut Bench, text: &str| node.ask_words(&["EVAL", text, "0"]);
     assert_eq!(node.ask("SET a 1"), Reply::err("unknown command 'SET', with args beginning with: 'a' '1' "));
     assert_eq!(node.ask("del"), Reply::err("unknown command 'del', with args beginning with: "));
@@ -108,7 +108,7 @@ fn cf_44_a_renamed_command_has_only_its_new_name() {
 
 #[test]
 fn cf_44_a_command_is_propagated_by_its_new_name_unless_the_server_rewrites_it() {
-    for (version, with_ttl) in [(Model::Redis74, "SET b"), (Model::Valkey91, "put b")] {
+    for (version, with_ttl) in [(Version::Redis74, "SET b"), (Version::Valkey91, "put b")] {
         let mut node = master_with(version, "rename-command", "SET put EXPIRE ex");
         let replica = attach_replica(&mut node);
         for (command, propagated) in
@@ -123,7 +123,7 @@ fn cf_44_a_command_is_propagated_by_its_new_name_unless_the_server_rewrites_it()
 
 #[test]
 fn cf_44_a_renamed_command_runs_after_a_pause() {
-    let mut node = master_with(Model::Redis70, "rename-command", "SET put");
+    let mut node = master_with(Version::Redis70, "rename-command", "SET put");
     let other = node.connect(7);
     node.ask("CLIENT PAUSE 10000 WRITE");
     assert_eq!(node.try_ask_as(other, "put a 1"), None);
@@ -134,8 +134,8 @@ fn cf_44_a_renamed_command_runs_after_a_pause() {
 
 #[test]
 fn cf_43_config_has_the_names_and_values_of_the_version() {
-    let mut redis = master_as(Model::Redis74);
-    let mut valkey = master_as(Model::Valkey91);
+    let mut redis = master_as(Version::Redis74);
+    let mut valkey = master_as(Version::Valkey91);
     assert_eq!(valkey.ask("CONFIG SET primaryauth x io-threads 200"), Reply::ok());
     assert_eq!(
         valkey.ask("CONFIG GET masterauth"),
@@ -150,8 +150,8 @@ fn cf_43_config_has_the_names_and_values_of_the_version() {
 #[test]
 fn cm_36_a_user_may_name_the_commands_of_its_version() {
     let rules = "ACL SETUSER app on nopass ~* +client|setinfo +hexpire";
-    assert!(master_as(Model::Redis70).ask(rules).is_error());
-    let mut node = master_as(Model::Redis74);
+    assert!(master_as(Version::Redis70).ask(rules).is_error());
+    let mut node = master_as(Version::Redis74);
     assert_eq!(node.ask(rules), Reply::ok());
     assert!(node.ask("ACL LIST").to_string().contains("+client|setinfo +hexpire"));
     node.ask("ACL SETUSER most on nopass +@all -flushall");
@@ -165,7 +165,7 @@ fn cm_36_a_user_may_name_the_commands_of_its_version() {
 #[test]
 fn dv_50_a_safe_shutdown_spares_a_master_with_slots() {
     let refusal = Reply::err("Errors trying to SHUTDOWN. Check logs.");
-    assert_eq!(master_as(Model::Valkey91).ask("SHUTDOWN NOSAVE SAFE"), refusal);
-    assert_eq!(master_as(Model::Valkey91).try_ask("SHUTDOWN NOSAVE SAFE FORCE"), None);
-    assert_eq!(master_as(Model::Valkey81).ask("SHUTDOWN SAFE"), Reply::err("syntax error"));
+    assert_eq!(master_as(Version::Valkey91).ask("SHUTDOWN NOSAVE SAFE"), refusal);
+    assert_eq!(master_as(Version::Valkey91).try_ask("SHUTDOWN NOSAVE SAFE FORCE"), None);
+    assert_eq!(master_as(Version::Valkey81).ask("SHUTDOWN SAFE"), Reply::err("syntax error"));
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use rcsim_formats::rdb;
 use rcsim_node::replication::StreamChunk;
 use rcsim_node::{ClientInput, DiskStep, Input};
-use rcsim_protocol::{Command, Model, Reply, RespVersion};
+use rcsim_protocol::{Command, Reply, RespVersion, Version};
 
 use super::following::{begin_transfer, bulk, from_master, loading, stream};
 use super::support::{Bench, IDS};
@@ -19,7 +19,7 @@ fn establish() -> String {
 
 /// A master that has received twenty keys of the slot.
 fn target() -> Bench {
-    let mut node = Bench::formed_as(0, Model::Valkey91);
+    let mut node = Bench::formed_as(0, Version::Valkey91);
     let source = node.connect(2);
     assert_eq!(node.ask_as(source, &establish()), Reply::ok());
     let commands: Vec<_> =
@@ -49,14 +49,14 @@ fn dv_59_a_snapshot_lists_the_running_import() {
         DiskStep::Append { bytes, .. } => Some(bytes),
         _ => None,
     });
-    let loaded = rdb::load(&file.expect("a file is written"), None, Model::Valkey91).expect("it is valid");
+    let loaded = rdb::load(&file.expect("a file is written"), None, Version::Valkey91).expect("it is valid");
     let names: Vec<_> = loaded.aux.imports.iter().map(|import| import.name.to_string()).collect();
     assert_eq!(names, [JOB]);
 }
 
 #[test]
 fn dv_59_a_full_sync_ends_the_import_that_a_replica_has_tracked() {
-    let mut replica = Bench::formed_as(3, Model::Redis8);
+    let mut replica = Bench::formed_as(3, Version::Redis8);
     let command = establish().replace("SOURCE", "TARGET");
     from_master(&mut replica, stream(&[&command.replace("7365", "5061")]));
     replica.ask("READONLY");
@@ -70,7 +70,7 @@ fn dv_59_a_full_sync_ends_the_import_that_a_replica_has_tracked() {
 
 #[test]
 fn dv_118_info_names_the_reason_of_a_pause() {
-    let mut node = Bench::formed_as(0, Model::Valkey91);
+    let mut node = Bench::formed_as(0, Version::Valkey91);
     node.ask("CLIENT PAUSE 5000 WRITE");
     let fields =
         ["paused_reason", "paused_actions", "paused_timeout_milliseconds"].map(|field| node.info(field));
@@ -86,7 +86,7 @@ fn dv_60_an_import_has_its_ranges_sorted_and_joined() {
         ("8 20 0 10 5 6", "-ERR Slot 5 specified multiple times"),
         ("0 10 5 6 9 x", "-ERR Invalid or out of range slot"),
     ] {
-        let mut node = Bench::formed_as(1, Model::Redis8);
+        let mut node = Bench::formed_as(1, Version::Redis8);
         let mut reply = node.ask(&format!("CLUSTER MIGRATION IMPORT {ranges}"));
         if !reply.is_error() {
             reply = node.ask("CLUSTER MIGRATION STATUS ALL").as_received(RespVersion::Resp2);

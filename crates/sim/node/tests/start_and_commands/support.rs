@@ -13,8 +13,8 @@ use rcsim_observe::Event;
 use rcsim_observe::reason::ExitCause;
 use rcsim_protocol::bus::Message;
 use rcsim_protocol::{
-    Allowance, Behaviour, Command, Epoch, Model, NodeAddress, NodeId, NodeIx, Offset, Registry,
-    ReplicationId, Reply, Settings, Slot, SlotSet,
+    Allowance, Behaviour, Command, Epoch, NodeAddress, NodeId, NodeIx, Offset, Registry, ReplicationId,
+    Reply, Settings, Slot, SlotSet, Version,
 };
 
 use super::random::Random;
@@ -102,13 +102,13 @@ impl Bench {
     }
 
     /// A process of this version that starts without any file.
-    pub(crate) fn boot_as(version: Model, settings: Settings) -> Bench {
+    pub(crate) fn boot_as(version: Version, settings: Settings) -> Bench {
         Bench::restart_as(version, settings, None, Files::new()).expect("a new node")
     }
 
     /// A process of this version that starts with these files, and has not loaded its data yet.
     pub(crate) fn restart_as(
-        version: Model,
+        version: Version,
         settings: Settings,
         config: Option<&str>,
         files: Files,
@@ -121,7 +121,7 @@ impl Bench {
 
     /// A process that starts with these files and still loads them.
     pub(crate) fn boot_loading(settings: Settings, config: &str, files: Files) -> Bench {
-        Bench::restart_as(Model::default(), settings, Some(config), files).expect("a good file")
+        Bench::restart_as(Version::default(), settings, Some(config), files).expect("a good file")
     }
 
     /// If the node loads its data, that is done; keeps the effects of its start.
@@ -140,16 +140,16 @@ impl Bench {
 
     /// The member of [`IDS`] with this index, as it stands in the formed cluster, links and all.
     pub(crate) fn formed(index: usize) -> Bench {
-        Bench::formed_as(index, Model::Redis70)
+        Bench::formed_as(index, Version::Redis70)
     }
 
     /// The same, and all nodes are of this version.
-    pub(crate) fn formed_as(index: usize, version: Model) -> Bench {
+    pub(crate) fn formed_as(index: usize, version: Version) -> Bench {
         Bench::formed_with(index, version, |_| {})
     }
 
     /// The same, with settings that only a start can change.
-    pub(crate) fn formed_with(index: usize, version: Model, change: impl FnOnce(&mut Settings)) -> Bench {
+    pub(crate) fn formed_with(index: usize, version: Version, change: impl FnOnce(&mut Settings)) -> Bench {
         let mut settings = Settings {
             cluster_node_timeout: 2000,
             save: Vec::new(),
@@ -391,7 +391,7 @@ fn request(effect: &Effect) -> Option<DiskRequest> {
     }
 }
 
-fn members(registry: &mut Registry, version: Model) -> Vec<FormedMember> {
+fn members(registry: &mut Registry, version: Version) -> Vec<FormedMember> {
     let ids = IDS.map(|id| registry.node(id.parse::<NodeId>().expect("an id")));
     let bounds = [(0, 5460), (5461, 10922), (10923, 16383)];
     let range =

@@ -1,7 +1,7 @@
 //! Transactions: what is queued, what runs, and what ends one early.
 
 use rcsim_observe::NodeView;
-use rcsim_protocol::{Model, Reply};
+use rcsim_protocol::{Reply, Version};
 
 use super::commands::error;
 use super::support::Bench;
@@ -138,7 +138,7 @@ fn children_begin_behind_a_transaction() {
 
 #[test]
 fn dv_74_valkey_9_names_the_command_that_a_transaction_refuses() {
-    for version in [Model::Valkey90, Model::Valkey91] {
+    for version in [Version::Valkey90, Version::Valkey91] {
         let mut node = Bench::formed_as(0, version);
         node.ask("MULTI");
         assert_eq!(node.ask("WATCH a"), error("ERR Command 'watch' not allowed inside a transaction"));

@@ -1,6 +1,6 @@
 //! TRIMSLOTS (DV-130). Each case was shown to Redis 8.6.2.
 
-use rcsim_protocol::Model;
+use rcsim_protocol::Version;
 
 use super::data::master_as;
 use super::files::{disk, settings};
@@ -13,12 +13,12 @@ const WRITES: [&str; 3] = ["SET bar 1", "SET foo 1", "TRIMSLOTS RANGES 1 5061 50
 
 #[test]
 fn dv_130_replies_stream_and_events_are_those_of_the_server() {
-    assert_replies_stream_and_events(include_str!("../data/trim-slots-8.6.2.txt"), Model::Redis8);
+    assert_replies_stream_and_events(include_str!("../data/trim-slots-8.6.2.txt"), Version::Redis8);
 }
 
 #[test]
 fn dv_130_a_replica_trims_a_slot_that_its_master_still_seems_to_own() {
-    let mut replica = Bench::formed_as(5, Model::Redis8);
+    let mut replica = Bench::formed_as(5, Version::Redis8);
     from_master(&mut replica, following::stream(&WRITES));
     assert_eq!(replica.ask("KEYS *").to_string(), "[foo]");
 }
@@ -31,14 +31,14 @@ fn dv_130_the_aof_is_replayed_with_its_trims() {
         format!("*{}\r\n{}", words.len(), words.concat())
     };
     let files = disk("file f seq 1 type i\n", &[("f", WRITES.map(encode).concat().into_bytes())]);
-    let mut node = Bench::restart_as(Model::Redis8, settings(&[]), None, files).expect("a new node");
+    let mut node = Bench::restart_as(Version::Redis8, settings(&[]), None, files).expect("a new node");
     node.finish_loading();
     assert_eq!(node.ask("KEYS *").to_string(), "[foo]");
 }
 
 #[test]
 fn dv_130_a_trim_invalidates_cached_keys_and_aborts_their_watchers() {
-    let mut node = master_as(Model::Redis8);
+    let mut node = master_as(Version::Redis8);
     let client = node.connect(2);
     node.ask("SET bar 1");
     for command in ["HELLO 3", "CLIENT TRACKING ON", "GET bar", "WATCH bar"] {
@@ -53,7 +53,7 @@ fn dv_130_a_trim_invalidates_cached_keys_and_aborts_their_watchers() {
 
 #[test]
 fn dv_130_a_slot_that_is_being_imported_counts_as_served() {
-    let mut node = Bench::formed_as(0, Model::Redis8);
+    let mut node = Bench::formed_as(0, Version::Redis8);
     let owner = super::support::IDS[2];
     assert_eq!(node.ask(&format!("CLUSTER SETSLOT 12182 IMPORTING {owner}")).to_string(), "OK");
     let reply = node.ask("TRIMSLOTS RANGES 1 12181 12183");

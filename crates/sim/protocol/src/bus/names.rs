@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use crate::settings::Settings;
-use crate::version::{Change, Model};
+use crate::version::{Change, Version};
 
 /// The optional names of a node, besides its hostname. An empty text or port 0 is not announced.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -38,7 +38,7 @@ pub(super) const ZONE: u16 = 8;
 
 impl AnnouncedNames {
     /// The names that a server of this version announces with these settings; `None` if there are none.
-    pub fn from_settings(settings: &Settings, version: Model) -> Option<Arc<AnnouncedNames>> {
+    pub fn from_settings(settings: &Settings, version: Version) -> Option<Arc<AnnouncedNames>> {
         let names = AnnouncedNames {
             node_name: settings.cluster_announce_human_nodename.clone(),
             client_ipv4: settings.cluster_announce_client_ipv4.clone(),
@@ -51,7 +51,7 @@ impl AnnouncedNames {
     }
 
     /// A copy without the names that this version neither sends nor reads.
-    pub fn known_to(&self, version: Model) -> AnnouncedNames {
+    pub fn known_to(&self, version: Version) -> AnnouncedNames {
         let text = |change, text: &String| if version.has(change) { text.clone() } else { String::new() };
         let port = |port| if version.has(Change::ClientsHavePort) { port } else { 0 };
         AnnouncedNames {

@@ -1,7 +1,7 @@
 //! The properties of a directive.
 
 use super::{Reason, Release, Releases, Settings};
-use crate::version::Model;
+use crate::version::Version;
 
 /// A condition for the text of a value.
 pub(super) type TextCheck = fn(&str) -> Result<(), Reason>;
@@ -38,8 +38,8 @@ pub struct Directive {
 
 impl Directive {
     /// Whether a server of this version has it.
-    pub fn is_in(&self, version: impl Into<Model>) -> bool {
-        self.in_release(Release::of_model(version.into())).is_some()
+    pub fn is_in(&self, version: Version) -> bool {
+        self.in_release(Release::of(version)).is_some()
     }
 
     /// Whether the directive is a line of redis.conf that CONFIG GET and CONFIG SET do not know.

@@ -64,7 +64,7 @@ fn errors_are_those_of_config_set() {
         ),
     ] {
         assert_eq!(
-            Settings::default().change(pairs, Model::Redis70, false).expect_err("refused").to_string(),
+            Settings::default().change(pairs, Version::Redis70, false).expect_err("refused").to_string(),
             text
         );
     }
@@ -78,10 +78,10 @@ fn cf_39_protected_directives_can_be_changed_where_that_is_allowed() {
         let mut settings = Settings::default();
         settings.set("enable-protected-configs", who).expect("it is one of the words");
         settings
-            .change(&[("enable-protected-configs", "yes")], Model::Redis70, true)
+            .change(&[("enable-protected-configs", "yes")], Version::Redis70, true)
             .expect_err("not at run time");
         assert_eq!(
-            settings.change(&[("dbfilename", "a.rdb")], Model::Redis70, is_local).is_ok(),
+            settings.change(&[("dbfilename", "a.rdb")], Version::Redis70, is_local).is_ok(),
             is_changed,
             "{who}"
         );
@@ -92,10 +92,10 @@ fn cf_39_protected_directives_can_be_changed_where_that_is_allowed() {
 #[test]
 fn config_set_changes_all_or_nothing() {
     let mut settings = Settings::default();
-    settings.change(&[("cluster-node-timeout", "6000"), ("hz", "x")], Model::Redis70, false).unwrap_err();
+    settings.change(&[("cluster-node-timeout", "6000"), ("hz", "x")], Version::Redis70, false).unwrap_err();
     assert_eq!(settings, Settings::default());
     settings
-        .change(&[("cluster-node-timeout", "6000"), ("hz", "20")], Model::Redis70, false)
+        .change(&[("cluster-node-timeout", "6000"), ("hz", "20")], Version::Redis70, false)
         .expect("both are legal");
     assert_eq!((settings.cluster_node_timeout, settings.hz), (6000, 20));
 }
@@ -133,7 +133,7 @@ fn values_are_read_and_printed_as_by_config_set_and_get() {
         ("cluster-announce-hostname", "-a.b", "-a.b"),
     ] {
         let mut settings = Settings::default();
-        settings.change(&[(name, value)], Model::Redis70, false).expect(value);
+        settings.change(&[(name, value)], Version::Redis70, false).expect(value);
         assert_eq!(settings.get(name).as_deref(), Some(printed), "{name} {value}");
     }
 }
@@ -143,9 +143,9 @@ fn cf_19_only_config_set_lifts_the_size_of_a_backlog() {
     let mut settings = Settings::default();
     settings.set("repl-backlog-size", "1kb").expect("as in a file");
     assert_eq!(settings.get("repl-backlog-size").as_deref(), Some("1024"));
-    settings.change(&[("hz", "20")], Model::Redis70, false).expect("another one");
+    settings.change(&[("hz", "20")], Version::Redis70, false).expect("another one");
     assert_eq!(settings.repl_backlog_size, 1024, "it is not looked at");
-    settings.change(&[("repl-backlog-size", "2kb")], Model::Redis70, false).expect("a size");
+    settings.change(&[("repl-backlog-size", "2kb")], Version::Redis70, false).expect("a size");
     assert_eq!(settings.repl_backlog_size, SMALLEST_BACKLOG);
 }
 
@@ -161,7 +161,7 @@ fn cf_the_defaults_are_those_of_redis() {
     let covered: BTreeSet<&str> = redis.lines().filter_map(|line| line.split('=').next()).collect();
     // `dir` depends on where the server runs, CONFIG GET lacks the two lines of files, and the last one
     // came with a security update.
-    let known = Settings::names().filter(|directive| directive.is_in(Model::Redis70));
+    let known = Settings::names().filter(|directive| directive.is_in(Version::Redis70));
     let missing: Vec<&str> =
         known.map(|directive| directive.name).filter(|name| !covered.contains(name)).collect();
     assert_eq!(missing, ["user", "rename-command", "dir", "lua-enable-deprecated-api"]);
@@ -171,8 +171,8 @@ fn cf_the_defaults_are_those_of_redis() {
 #[test]
 fn dv_76_later_versions_have_more_directives_and_other_defaults() {
     for (version, printed) in [
-        (Model::Valkey81, include_str!("../../tests/data/config-get-valkey-8.1.1.txt")),
-        (Model::Valkey91, include_str!("../../tests/data/config-get-valkey-9.1.2.txt")),
+        (Version::Valkey81, include_str!("../../tests/data/config-get-valkey-8.1.1.txt")),
+        (Version::Valkey91, include_str!("../../tests/data/config-get-valkey-9.1.2.txt")),
     ] {
         let settings = Settings::of(version);
         for line in printed.lines() {
@@ -189,10 +189,10 @@ fn dv_76_later_versions_have_more_directives_and_other_defaults() {
 #[test]
 fn dv_76_a_changed_default_is_taken_over_by_an_upgrade_and_a_chosen_value_is_not() {
     let mut settings = Settings::default();
-    settings.change_version(Model::Redis70, Model::Valkey81);
+    settings.change_version(Version::Redis70, Version::Valkey81);
     assert_eq!(settings.repl_backlog_size, 10 << 20);
     settings.set("repl-backlog-size", "5mb").expect("a size");
-    settings.change_version(Model::Valkey81, Model::Redis74);
+    settings.change_version(Version::Valkey81, Version::Redis74);
     assert_eq!(settings.repl_backlog_size, 5 << 20);
 }
 
@@ -201,9 +201,9 @@ fn dv_26_only_versions_that_have_a_directive_let_it_be_changed() {
     let pairs = [("cluster-ping-interval", "300")];
     let mut settings = Settings { cluster_node_timeout: 4000, ..Settings::default() };
     assert_eq!(settings.ping_interval(), 2000);
-    let error = settings.change(&pairs, Model::Redis70, false).expect_err("it came later");
+    let error = settings.change(&pairs, Version::Redis70, false).expect_err("it came later");
     assert_eq!(error.reason, Reason::Unknown);
-    settings.change(&pairs, Model::Redis74, false).expect("it is there");
+    settings.change(&pairs, Version::Redis74, false).expect("it is there");
     assert_eq!(settings.ping_interval(), 300);
 }
 

@@ -1,41 +1,18 @@
 //! The server versions that a node can be, and all that differs between them.
 //!
 //! The file `table` has each [`Change`] once, with the versions that have it. Code asks `has(Change::…)` where it decides;
-//! without a change it behaves as Redis 7.0.15. A node has a [`Model`]; [`Version`] is the released type for the first six,
-//! and cannot grow.
+//! without a change it behaves as Redis 7.0.15. The file `facts` has what differs by a value.
 
-mod model;
+mod facts;
 pub(crate) mod release;
 mod series;
 mod table;
 
-use std::fmt;
-
-use crate::flags::NodeFlags;
 use crate::rule::{Rule, RuleSet};
 
-pub use model::Model;
+pub use facts::Version;
 pub use series::Series;
 pub use table::Change;
-
-/// A version of Redis or Valkey. Each version models one release, and stands in for the releases nearest to it.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
-#[repr(u8)]
-pub enum Version {
-    /// Redis 7.0.15.
-    #[default]
-    Redis70,
-    /// Redis 7.4.7.
-    Redis74,
-    /// Redis 8.6.2.
-    Redis8,
-    /// Valkey 8.1.1.
-    Valkey81,
-    /// Valkey 9.0.3.
-    Valkey90,
-    /// Valkey 9.1.0.
-    Valkey91,
-}
 
 /// The vendor of the server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -63,39 +40,6 @@ impl ServerFamily {
 }
 
 impl Version {
-    /// All versions with their names in scenarios, and the releases that they model.
-    pub const ALL: &'static [(Version, &'static str, &'static str)] = &[
-        (Version::Redis70, "redis-7.0", "Redis 7.0.15"),
-        (Version::Redis74, "redis-7.4", "Redis 7.4.7"),
-        (Version::Redis8, "redis-8", "Redis 8.6.2"),
-        (Version::Valkey81, "valkey-8.1", "Valkey 8.1.1"),
-        (Version::Valkey90, "valkey-9.0", "Valkey 9.0.3"),
-        (Version::Valkey91, "valkey-9.1", "Valkey 9.1.0"),
-    ];
-
-    /// The oldest and the newest version, one of each family. They stand in for a version that is not known.
-    pub const EXTREMES: [Version; 2] = [Version::ALL[0].0, Version::ALL[Version::ALL.len() - 1].0];
-
-    /// The release that it models.
-    #[doc(hidden)]
-    #[inline]
-    pub const fn model(self) -> Model {
-        match self {
-            Version::Redis70 => Model::Redis70,
-            Version::Redis74 => Model::Redis74,
-            Version::Redis8 => Model::Redis8,
-            Version::Valkey81 => Model::Valkey81,
-            Version::Valkey90 => Model::Valkey90,
-            Version::Valkey91 => Model::Valkey91,
-        }
-    }
-
-    /// The version that simulates a release, given as major and minor number. Releases that are older than all simulated
-    /// ones get the oldest version of their family.
-    pub fn of_release(family: ServerFamily, release: (u32, u32)) -> Version {
-        Model::of_release(family, release).version()
-    }
-
     /// [`Version::of_release`] for a number as servers print it, such as `7.2.4`. A missing part counts as 0.
     pub fn of_numbers(family: ServerFamily, release: &str) -> Version {
         Version::of_release(family, parse_series(release))
@@ -111,11 +55,6 @@ impl Version {
         Version::of_release(family, (u32::MAX, u32::MAX))
     }
 
-    /// Whether this version's family has no newer version.
-    pub fn is_newest(self) -> bool {
-        self == Version::newest(self.family())
-    }
-
     /// The version whose tool runs under the name of this family's tool, on a host with this server. Valkey installs its
     /// tool under both names; Redis has no `valkey-cli`, so the newest one is assumed.
     pub fn providing_tool_of(self, family: ServerFamily) -> Version {
@@ -123,23 +62,6 @@ impl Version {
             (ServerFamily::Valkey, ServerFamily::Redis) => Version::newest(family),
             _ => self,
         }
-    }
-
-    /// The version's name in scenarios.
-    pub const fn name(self) -> &'static str {
-        Version::ALL[self as usize].1
-    }
-
-    /// The version of this name.
-    pub fn named(name: &str) -> Option<Version> {
-        Version::ALL.iter().find(|(_, known, _)| *known == name).map(|(version, ..)| *version)
-    }
-
-    /// The version that a user means by `Valkey 9.1`, `redis:7.4.7` or `7.4`. Another release is none, even if a version
-    /// stands in for it: results would carry a name that was not simulated.
-    #[doc(hidden)]
-    pub fn typed(text: &str) -> Option<Version> {
-        Model::typed_among(text, Version::ALL.iter().map(|row| row.0.model())).map(Model::version)
     }
 
     /// The version that stands in for a release which is not simulated, such as `redis-7.2` or `valkey:8.1.3`. Whoever
@@ -180,66 +102,12 @@ impl Version {
         let (_, name, release) = Version::ALL[Version::stand_in_for(text)? as usize];
         Some(format!("there is no model of {text}: simulated nodes behave like {release} ({name})"))
     }
-
-    /// What a server calls itself in HELLO.
-    pub const fn server(self) -> &'static str {
-        self.model().server()
-    }
-
-    /// The number that a server of this version gives as its own, and the one that it gives as that of Redis.
-    pub const fn numbers(self) -> (&'static str, &'static str) {
-        self.model().numbers()
-    }
-
-    /// The flags by which a node tells what it understands (DV-2, DV-25).
-    pub const fn announced_flags(self) -> NodeFlags {
-        self.model().announced_flags()
-    }
-
-    /// The version of the snapshots that it writes (DV-68).
-    pub const fn snapshots(self) -> u16 {
-        self.model().snapshots()
-    }
-
-    /// Whether this version reads snapshots of this version: older ones, but Valkey none of those that only Redis writes
-    /// (DV-68).
-    pub const fn reads_snapshots(self, version: u16) -> bool {
-        self.model().reads_snapshots(version)
-    }
-
-    /// Whether a replica of this version reads the snapshot that a master sends it. Valkey sends old ones to old
-    /// replicas since 9.0 (DV-68).
-    pub const fn syncs_from(self, master: Version) -> bool {
-        self.model().syncs_from(master.model())
-    }
-
-    /// The version whose RDB format this one sends to older replicas (DV-68).
-    pub const fn for_old_replicas(self) -> Version {
-        self.model().for_old_replicas().version()
-    }
-
-    /// The version's vendor.
-    pub const fn family(self) -> ServerFamily {
-        self.model().family()
-    }
-
-    /// Whether this version has a change, and so differs from Redis 7.0.15 in that point.
-    #[inline]
-    pub const fn has(self, change: Change) -> bool {
-        self.model().has(change)
-    }
 }
 
 /// The major and minor number of a release such as `7.2.4`. A missing part counts as 0.
 fn parse_series(release: &str) -> (u32, u32) {
     let mut numbers = release.split('.').map(|number| number.parse().unwrap_or(0));
     (numbers.next().unwrap_or(0), numbers.next().unwrap_or(0))
-}
-
-impl fmt::Display for Version {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.name())
-    }
 }
 
 /// A set of versions, one bit for each.
@@ -250,10 +118,10 @@ impl VersionSet {
     const NONE: VersionSet = VersionSet(0);
 
     /// A version and the later versions of its family.
-    const fn since(first: Model) -> VersionSet {
+    const fn since(first: Version) -> VersionSet {
         let mut bits = 0;
         let mut index = first as usize;
-        while index < Model::ALL.len() && Model::ALL[index].0.family() as u8 == first.family() as u8 {
+        while index < Version::ALL.len() && Version::ALL[index].0.family() as u8 == first.family() as u8 {
             bits |= 1 << index;
             index += 1;
         }
@@ -266,7 +134,7 @@ impl VersionSet {
 
     /// Joins the two columns of a row. A version in the wrong column does not compile.
     const fn of_families(redis: VersionSet, valkey: VersionSet) -> VersionSet {
-        let all_redis = VersionSet::since(Model::Redis70).0;
+        let all_redis = VersionSet::since(Version::Redis70).0;
         assert!(redis.0 & !all_redis == 0 && valkey.0 & all_redis == 0, "Redis first, then Valkey");
         VersionSet(redis.0 | valkey.0)
     }
@@ -274,12 +142,7 @@ impl VersionSet {
     /// Whether the version is in the set.
     #[inline]
     pub const fn contains(self, version: Version) -> bool {
-        self.has_model(version.model())
-    }
-
-    #[inline]
-    const fn has_model(self, model: Model) -> bool {
-        self.0 & (1 << model as u8) != 0
+        self.0 & (1 << version as u8) != 0
     }
 }
 
@@ -300,7 +163,7 @@ pub struct ChangeInfo {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Behaviour {
     /// The version of its server.
-    pub version: Model,
+    pub version: Version,
     /// The rules that it does without.
     pub without: RuleSet,
 }
@@ -328,17 +191,15 @@ mod tests {
         for (index, (version, name, meaning)) in Version::ALL.iter().enumerate() {
             assert_eq!(*version as usize, index);
             assert_eq!(Version::named(name), Some(*version));
-            assert_eq!(Model::ALL[version.model() as usize], (version.model(), *name, *meaning));
-            assert_eq!(version.model().version(), *version);
         }
         assert_eq!(Version::named("redis-6"), None);
     }
 
     #[test]
     fn the_description_the_number_and_the_settings_of_a_version_are_those_of_one_release() {
-        for (index, (version, name, description)) in Model::ALL.iter().enumerate() {
-            assert_eq!((*version as usize, Model::typed(name)), (index, Some(*version)));
-            let release = release::Release::of_model(*version);
+        for (index, (version, name, description)) in Version::ALL.iter().enumerate() {
+            assert_eq!((*version as usize, Version::typed(name)), (index, Some(*version)));
+            let release = release::Release::of(*version);
             assert_eq!(*description, release.to_string());
             assert_eq!(*description, format!("{} {}", release.vendor(), version.numbers().0));
         }

@@ -4,7 +4,7 @@
 
 use std::fmt;
 
-use crate::version::{Model, ServerFamily, Version, parse_series};
+use crate::version::{ServerFamily, Version, parse_series};
 
 /// A release series whose settings are known.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -48,18 +48,13 @@ const MEASURED: [(Release, [u32; 3]); 10] = [
 impl Release {
     /// The release that a simulated version models.
     pub const fn of(version: Version) -> Release {
-        Release::of_model(version.model())
-    }
-
-    /// The release that a model follows.
-    pub const fn of_model(model: Model) -> Release {
-        match model {
-            Model::Redis70 => Release::Redis70,
-            Model::Redis74 => Release::Redis74,
-            Model::Redis8 => Release::Redis86,
-            Model::Valkey81 => Release::Valkey81,
-            Model::Valkey90 => Release::Valkey90,
-            Model::Valkey91 => Release::Valkey91,
+        match version {
+            Version::Redis70 => Release::Redis70,
+            Version::Redis74 => Release::Redis74,
+            Version::Redis8 => Release::Redis86,
+            Version::Valkey81 => Release::Valkey81,
+            Version::Valkey90 => Release::Valkey90,
+            Version::Valkey91 => Release::Valkey91,
         }
     }
 

@@ -1,7 +1,7 @@
 //! The changes of real releases, which may lie between two simulated versions.
 
 use super::release::Release;
-use super::{Change, Model, ServerFamily, Version, parse_series};
+use super::{Change, ServerFamily, Version, parse_series};
 
 /// The changes of the cluster protocol in which older releases differ from the version that stands in for them. A row has
 /// that version, and the first series that agrees with it.
@@ -40,7 +40,7 @@ const DIFFERENCES: &[(Version, (u32, u32), &[Change])] = &[
 /// The release series of a server, such as Valkey 8.0. A simulated node has that of the release which it models.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Series {
-    model: Model,
+    version: Version,
     /// The major and minor number.
     numbers: (u32, u32),
     /// The patch number decides only which known bugs are fixed.
@@ -52,12 +52,12 @@ impl Series {
     pub fn of_server(product: &str, release: &str) -> Series {
         let numbers = parse_series(release);
         let patch = release.split(['.', '-']).nth(2).and_then(|number| number.parse().ok()).unwrap_or(0);
-        Series { model: Model::of_release(ServerFamily::of_product(product), numbers), numbers, patch }
+        Series { version: Version::of_release(ServerFamily::of_product(product), numbers), numbers, patch }
     }
 
     /// `Redis` or `Valkey`.
     pub const fn vendor(self) -> &'static str {
-        Release::of_model(self.model).vendor()
+        Release::of(self.version).vendor()
     }
 
     /// The major, minor and patch number of the server.
@@ -67,12 +67,12 @@ impl Series {
 
     /// The simulated version that is closest to it.
     pub const fn version(self) -> Version {
-        self.model.version()
+        self.version
     }
 
     /// The closest version whose cluster commands it has. Redis 8 has atomic slot migration only since 8.4 (DV-24).
     pub fn version_with_its_commands(self) -> Version {
-        match self.model.has(Change::TargetsFetchSlots) && !self.has(Change::TargetsFetchSlots) {
+        match self.version.has(Change::TargetsFetchSlots) && !self.has(Change::TargetsFetchSlots) {
             true => Version::Redis74,
             false => self.version(),
         }
@@ -82,29 +82,23 @@ impl Series {
     /// answer is that of its version.
     pub fn has(self, change: Change) -> bool {
         let differs = DIFFERENCES.iter().any(|(version, first, changes)| {
-            version.model() == self.model && self.numbers < *first && changes.contains(&change)
+            *version == self.version && self.numbers < *first && changes.contains(&change)
         });
-        self.model.has(change) != differs
+        self.version.has(change) != differs
     }
 }
 
 impl From<Version> for Series {
     fn from(version: Version) -> Series {
-        version.model().into()
-    }
-}
-
-impl From<Model> for Series {
-    fn from(model: Model) -> Series {
-        let release = Release::of_model(model);
-        Series { model, numbers: release.series(), patch: release.patch() }
+        let release = Release::of(version);
+        Series { version, numbers: release.series(), patch: release.patch() }
     }
 }
 
 impl From<Release> for Series {
     fn from(release: Release) -> Series {
         let numbers = release.series();
-        Series { model: Model::of_release(release.family(), numbers), numbers, patch: release.patch() }
+        Series { version: Version::of_release(release.family(), numbers), numbers, patch: release.patch() }
     }
 }
 
@@ -122,7 +116,7 @@ mod tests {
 
     #[test]
     fn a_simulated_version_has_exactly_its_own_changes() {
-        for (version, ..) in Model::ALL {
+        for (version, ..) in Version::ALL {
             let series = Series::from(*version);
             assert!(
                 Change::ALL.iter().all(|it| series.has(it.change) == version.has(it.change)),

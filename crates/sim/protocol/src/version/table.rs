@@ -4,17 +4,17 @@
 //! and its description. Versions are written as `-` (none), `Valkey81` (since 8.1) or `(Valkey81 until Valkey90)` (since
 //! 8.1, and gone again in 9.0). So a new version behaves like its predecessor until a row says otherwise.
 
-use super::{ChangeInfo, Model, VersionSet};
+use super::{ChangeInfo, Version, VersionSet};
 
 macro_rules! versions {
     (-) => {
         VersionSet::NONE
     };
     (($first:ident until $end:ident)) => {
-        VersionSet::since(Model::$first).without(VersionSet::since(Model::$end))
+        VersionSet::since(Version::$first).without(VersionSet::since(Version::$end))
     };
     ($first:ident) => {
-        VersionSet::since(Model::$first)
+        VersionSet::since(Version::$first)
     };
 }
 

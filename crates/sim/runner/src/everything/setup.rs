@@ -141,7 +141,6 @@ impl Setup {
             extra: self.extra as u16,
             formed: self.is_formed,
             version: template.cluster.version,
-            models: template.cluster.models.clone(),
             without: template.cluster.without,
             settings: self.draw_settings(dice),
             nodes: self.draw_nodes(dice),

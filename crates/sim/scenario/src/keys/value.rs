@@ -4,7 +4,7 @@ use std::net::IpAddr;
 
 use rcsim_observe::{Aspect, LossCause};
 use rcsim_protocol::bus::MessageKind;
-use rcsim_protocol::{Model, Rule, RuleSet, Version};
+use rcsim_protocol::{Rule, RuleSet, Version};
 
 use super::KeyValue;
 use crate::json::Json;
@@ -93,19 +93,11 @@ texts! {
     Bandwidth: ValueKind::Quantity(Quantity::Bandwidth), |text| text.parse().ok(), Bandwidth::to_string;
     Size: ValueKind::Quantity(Quantity::Size), |text| text.parse().ok(), Size::to_string;
     IpAddr: ValueKind::Ip, |text| text.parse().ok(), IpAddr::to_string;
-    Version: ValueKind::Word(&meanings::<_, { Version::ALL.len() }>(Version::ALL)), closest_version, Version::to_string;
+    Version: ValueKind::Word(&meanings::<_, { Version::ALL.len() }>(Version::ALL)), Version::typed_or_stand_in, Version::to_string;
     LossCause: ValueKind::Word(&meanings::<_, { LossCause::ALL.len() }>(LossCause::ALL)), LossCause::from_word, |it: &LossCause| it.word();
     Aspect: ValueKind::Word(&meanings::<_, { Aspect::ALL.len() }>(Aspect::ALL)), Aspect::from_word, |it: &Aspect| it.word();
     MessageKind: ValueKind::Messages; ValueKind::Messages, MessageKind::from_name, |it: &MessageKind| it.name();
     Traffic: ValueKind::Traffic; ValueKind::Traffic, Traffic::from_word, |it: &Traffic| it.word();
-}
-
-/// The names of all models. A key of this kind reads the closest [`Version`], and `model/encoded.rs` keeps the rest.
-pub(crate) const MODEL: ValueKind = ValueKind::Word(&meanings::<_, { Model::ALL.len() }>(Model::ALL));
-
-/// The version that stands for a model or a release.
-pub(crate) fn closest_version(text: &str) -> Option<Version> {
-    Model::typed(text).map(Model::version).or_else(|| Version::stand_in_for(text))
 }
 
 /// The words of a type of another crate, each with its meaning.

@@ -8,7 +8,7 @@ use rcsim_protocol::Version;
 use rcsim_protocol::bus::MessageKind;
 
 use super::{Action, Address, Bandwidth, DiskContents, Distribution, Ratio, Span, Target, Traffic};
-use crate::keys::{DeclaredKey, MODEL, Yes, object, optional, required, same, with_default};
+use crate::keys::{DeclaredKey, Yes, object, optional, required, same, with_default};
 use crate::table::{ENDS, KeyRule, NODE_NAME, NODES_AND_APPLICATIONS, NODES_AND_TERMINALS, ValueKind};
 
 const fn away() -> DeclaredKey {
@@ -83,7 +83,7 @@ object! {
         /// Where it listens.
         address: Address = with_default("address", r#""same""#, r#""new""#),
         /// The server version to start; by default the same as before.
-        version: Option<Version> = optional("version", r#""valkey-9.1""#).of(MODEL),
+        version: Option<Version> = optional("version", r#""valkey-9.1""#),
         /// Changed settings, which also apply after later restarts.
         settings: Vec<(String, String)> = with_default("settings", "{}", r#"{ "appendonly": "yes" }"#),
         /// Instead of `address`: it takes the address that the named node last gave up, or a new one if that is not

@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::net::IpAddr;
 
-use rcsim_protocol::{Gather, Model, RuleSet, SLOT_COUNT, Version};
+use rcsim_protocol::{Gather, RuleSet, SLOT_COUNT, Version};
 
 use super::{Aim, LivenessProbe, Ppm, RestartChange, Shift, Span, Zones};
-use crate::keys::{MODEL, completed, object, optional, required, with_default, words};
+use crate::keys::{completed, object, optional, required, with_default, words};
 use crate::table::{KeyRule, NAME, ValueKind};
 
 /// The number of hash slots of every Redis Cluster.
@@ -38,7 +38,7 @@ object! {
         /// Settings of all nodes, by their names in redis.conf; durations may carry a unit.
         pub settings: Vec<(String, String)> = with_default("settings", "{}", r#"{ "cluster-node-timeout": "5s" }"#),
         /// The server version of the nodes.
-        pub version: Version = with_default("version", r#""redis-7.0""#, r#""valkey-9.1""#).of(MODEL),
+        pub version: Version = with_default("version", r#""redis-7.0""#, r#""valkey-9.1""#),
         /// Safeguards to switch off on all nodes, which then differ from real servers. `rcsim rules` lists them.
         pub without: RuleSet = with_default("without", "[]", r#"["one-vote-per-epoch"]"#),
         /// A check that restarts the nodes that keep failing it.
@@ -52,8 +52,6 @@ object! {
         pub aims: BTreeMap<String, Aim>,
         /// The origins of the entries that rcsim has drawn, by the id of the entry.
         pub origins: BTreeMap<String, super::Origin>,
-        /// The models that have no [`Version`] of their own, by the name of the node; under `None`, that of the cluster.
-        pub models: BTreeMap<Option<String>, Model>,
         /// The scenario's key `end`, for which the released [`Scenario`](super::Scenario) has no field.
         pub end: Option<super::RunEnd>,
         /// The same for its key `include-bugs`.
@@ -97,7 +95,7 @@ object! {
         pub settings: Vec<(String, String)> =
             with_default("settings", "{}", r#"{ "cluster-replica-no-failover": "yes" }"#),
         /// Its server version, if that differs from the cluster's.
-        pub version: Option<Version> = optional("version", r#""valkey-9.1""#).of(MODEL),
+        pub version: Option<Version> = optional("version", r#""valkey-9.1""#),
         /// Further safeguards to switch off on it.
         pub without: RuleSet = with_default("without", "[]", r#"["one-vote-per-epoch"]"#),
         /// Its zone, instead of the one that `zones` assigns.
@@ -208,6 +206,11 @@ impl Default for Cluster {
 }
 
 impl Cluster {
+    /// The version that a node starts as.
+    pub fn version_of(&self, node: &str) -> Version {
+        self.node(node).and_then(|node| node.version).unwrap_or(self.version)
+    }
+
     /// All nodes in the order of their names: masters, replicas, extra nodes. Overrides of slots and masters
     /// are applied. In a cluster that is not formed every node is [`MemberRole::Bare`].
     pub fn members(&self) -> Vec<Member> {

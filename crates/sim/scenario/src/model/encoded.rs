@@ -7,7 +7,6 @@
 //! | a `crash` of the forked child | also its target in a list after `children-of:`, so that a copy of the entry cannot kill the server |
 //! | an [`Extension`] | a `Command` with one [`Argument::Extension`] |
 //! | a [`Session`] in its older spelling | a `Command` whose first argument is `session:NAME`; `random-NAME` is not tracked |
-//! | a [`Model`] without a [`Version`] | the closest version, and a row in a side table |
 //! | the end of an entry | `end-of:ID` in `since` |
 //! | the targets of an entry | `targets-of:ID` in [`Target::Node`] |
 //! | the sender of a request | `host-of:it` in [`Target::Terminal`] |
@@ -17,16 +16,15 @@
 use std::collections::BTreeMap;
 
 use rcsim_observe::LossCause;
-use rcsim_protocol::{Gather, Model, Version};
+use rcsim_protocol::Gather;
 
 use super::{
-    Action, ActionKind, Aim, Argument, Cluster, Edge, Entry, EventFilter, Expectation, Extension, LostWrites,
-    Origin, ROLLOUT, RequestFilter, RequestMoment, RestartChange, Scenario, Session, Target, When,
+    Action, ActionKind, Aim, Argument, Edge, Entry, EventFilter, Expectation, Extension, LostWrites, Origin,
+    ROLLOUT, RequestFilter, RequestMoment, RestartChange, Scenario, Session, Target, When,
 };
 use crate::json::Json;
 use crate::keys::KeyValue;
 use crate::plan::{PlannedAction, PlannedEntry};
-use crate::source::TreeNode;
 use crate::typed::Addition;
 
 /// Before an id in `since`: the end of that entry is meant, not its start.
@@ -245,7 +243,6 @@ impl From<Entry> for PlannedEntry {
             length: action.length(),
             aim: action.parents().map(|_| Aim::Child),
             restart_change: RestartChange::default(),
-            model: None,
             must_fire,
         }
     }
@@ -349,15 +346,9 @@ impl Scenario {
             },
             aim: self.aim_of(id, action),
             restart_change: self.cluster.restart_changes.get(id).cloned().unwrap_or_default(),
-            model: self.model_started_by(id, action),
             ..entry.clone().into()
         };
         entries.iter().map(decode).collect()
-    }
-
-    fn model_started_by(&self, id: &str, action: &Action) -> Option<Model> {
-        let Action::Upgrade { version, .. } = action else { return None };
-        Some(decode_model(*version, self.cluster.restart_changes.get(id).and_then(|change| change.model)))
     }
 
     /// Adds the keys of the side tables to the written entries.
@@ -368,7 +359,6 @@ impl Scenario {
             if let Some(change) = self.cluster.restart_changes.get(id) {
                 keys.extend(change.write_keys());
             }
-            write_model(keys, self.model_started_by(id, action));
             if let Some(aim) = self.aim_of(id, action) {
                 aim.write_into(keys);
             }
@@ -412,51 +402,6 @@ impl Scenario {
             self.cluster.origins.extend(origins.remove(&entry.id).map(|it| (new_id(&entry.id), it)));
             rename("", &mut entry.id);
         }
-    }
-}
-
-impl Cluster {
-    /// The model of the nodes that have no `version` of their own.
-    pub fn model(&self) -> Model {
-        decode_model(self.version, self.models.get(&None).copied())
-    }
-
-    /// The model that a node starts as.
-    pub fn model_of(&self, node: &str) -> Model {
-        let Some(version) = self.node(node).and_then(|node| node.version) else { return self.model() };
-        decode_model(version, self.models.get(&Some(node.to_owned())).copied())
-    }
-
-    pub(crate) fn read_models(&mut self, cluster: &TreeNode) {
-        for node in cluster.get("nodes").map(TreeNode::elements).unwrap_or_default().iter().chain([cluster]) {
-            let name = node.get("name").and_then(TreeNode::text).map(str::to_owned);
-            self.models.extend(model_without_version(node).map(|model| (name, model)));
-        }
-    }
-
-    pub(super) fn write_models(&self, keys: &mut [(String, Json)]) {
-        write_model(keys, Some(self.model()));
-        let Some((_, Json::List(nodes))) = keys.iter_mut().find(|(key, _)| key == "nodes") else { return };
-        for (json, node) in nodes.iter_mut().zip(&self.nodes) {
-            let Json::Object(keys) = json else { continue };
-            write_model(keys, Some(self.model_of(&node.name)));
-        }
-    }
-}
-
-/// The model in an object's key `version`, unless a [`Version`] says all about it.
-pub(crate) fn model_without_version(object: &TreeNode) -> Option<Model> {
-    Model::typed(object.get("version")?.text()?).filter(|model| model.version().model() != *model)
-}
-
-/// The row of a side table no longer counts if a user has set another version since.
-fn decode_model(version: Version, row: Option<Model>) -> Model {
-    row.filter(|model| model.version() == version).unwrap_or(version.model())
-}
-
-fn write_model(keys: &mut [(String, Json)], model: Option<Model>) {
-    if let (Some((_, value)), Some(model)) = (keys.iter_mut().find(|(key, _)| key == "version"), model) {
-        *value = Json::text(model);
     }
 }
 

@@ -2,8 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use rcsim_protocol::Model;
-
 use crate::json::Json;
 use crate::keys::KeyValue;
 use crate::table::ValueKind;
@@ -15,8 +13,6 @@ pub struct RestartChange {
     pub settings: Vec<(String, String)>,
     /// The node whose last abandoned address the new process gets.
     pub old_address_of: Option<String>,
-    /// The model to start, if it has no `Version` of its own.
-    pub model: Option<Model>,
 }
 
 impl RestartChange {

@@ -4,7 +4,7 @@ use rcsim_protocol::Version;
 
 use super::{DiskContents, Script, Span, Target};
 use crate::json::Json;
-use crate::keys::{KeyValue, MODEL, object, optional, required, with_default, words};
+use crate::keys::{KeyValue, object, optional, required, with_default, words};
 use crate::read::Reading;
 use crate::source::TreeNode;
 use crate::table::{ObjectSpec, ValueKind};
@@ -28,7 +28,7 @@ object! {
         /// Where it listens.
         pub address: RolloutAddress = with_default("address", r#""same""#, r#""new""#),
         /// The server version to start; by default the same as before.
-        pub version: Option<Version> = optional("version", r#""valkey-9.1""#).of(MODEL),
+        pub version: Option<Version> = optional("version", r#""valkey-9.1""#),
         /// Changed settings for the new processes.
         pub settings: Vec<(String, String)> = with_default("settings", "{}", r#"{ "appendonly": "yes" }"#),
         /// What must be true after a restart before the next node is stopped. If it never is, the rollout stalls.

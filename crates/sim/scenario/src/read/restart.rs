@@ -1,5 +1,7 @@
 //! Restarts: the one that `for` on `crash`, `stop` and `power-off` stands for, and the changes that a restart makes.
 
+use rcsim_protocol::Version;
+
 use super::Reading;
 use crate::model::{
     Action, Address, Awaited, DiskContents, END_OF, Entry, RestartChange, Span, TARGETS_OF, Target, When,
@@ -66,13 +68,12 @@ impl Reading<'_> {
     pub(super) fn read_restart_change(&mut self, id: &str, node: &TreeNode) {
         let settings = node.get("settings").map(settings::read).unwrap_or_default();
         let old_address_of = node.get("old-address-of").and_then(TreeNode::text).map(str::to_owned);
-        RestartChange { settings, old_address_of, model: None }
-            .add_to(&mut self.restart_changes, id.to_owned());
+        RestartChange { settings, old_address_of }.add_to(&mut self.restart_changes, id.to_owned());
     }
 
     /// Checks that the version of the new processes has the settings of a `restart` or `rollout` entry.
     pub(super) fn check_restart_settings(&mut self, node: &TreeNode) {
-        let named = node.get("version").and_then(TreeNode::text).and_then(crate::keys::closest_version);
+        let named = node.get("version").and_then(TreeNode::text).and_then(Version::typed_or_stand_in);
         if let Some(changed) = node.get("settings") {
             settings::check_version(changed, named.unwrap_or(self.version), self.diagnostics);
         }

@@ -61,8 +61,7 @@ impl Rollout {
             let old_address_of = if self.address == RolloutAddress::Reused { previous } else { None };
             steps.add_hooks(self, name);
             let restart = steps.add_restart(self, name);
-            RestartChange { settings: self.settings.clone(), old_address_of, model: None }
-                .add_to(changes, restart);
+            RestartChange { settings: self.settings.clone(), old_address_of }.add_to(changes, restart);
             steps.add_readiness(self, name);
         }
         steps.add(done_id(&id), Awaited::Nothing, Action::Check(Vec::new()));

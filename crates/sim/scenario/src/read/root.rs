@@ -37,7 +37,6 @@ pub(crate) fn scenario(
     scenario.cluster.restart_changes = std::mem::take(&mut reading.restart_changes);
     std::mem::take(&mut reading.aims).into_iter().for_each(|(id, aim)| scenario.set_aim(id, aim));
     scenario.read_origins(std::mem::take(&mut reading.origins));
-    root.get("cluster").into_iter().for_each(|node| scenario.cluster.read_models(node));
     scenario.read_end(root);
     scenario.read_hosts(root);
     scenario.read_request_faults(root);

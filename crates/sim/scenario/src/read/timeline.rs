@@ -12,7 +12,7 @@ use crate::json::Json;
 use crate::keys::{KeyValue, default};
 use crate::model::{
     Action, ActionKind, CommandLine, Edge, Entry, EntryKeys, Extension, ROLLOUT, Rollout, TIMELINE, When,
-    followed_id, model_without_version, split_edge,
+    followed_id, split_edge,
 };
 use crate::shape::variant_of;
 use crate::source::{TextRange, TreeData, TreeNode};
@@ -104,11 +104,6 @@ impl Reading<'_> {
             None => self.expand_action(entry, node)?,
         };
         self.origins.extend(entries.iter().filter_map(|entry| Some((entry.id.clone(), origin.clone()?))));
-        if let Some(model) = model_without_version(node) {
-            for restart in entries.iter().filter(|entry| entry.action.kind() == ActionKind::Restart) {
-                self.restart_changes.entry(restart.id.clone()).or_default().model = Some(model);
-            }
-        }
         Some(entries)
     }
 

@@ -4,7 +4,7 @@ use std::net::IpAddr;
 use std::str::FromStr;
 
 use rcsim_protocol::bus::MessageKind;
-use rcsim_protocol::{Model, Rule, Version};
+use rcsim_protocol::{Rule, Version};
 
 use super::{check, is_list, wrong_kind};
 use crate::code::{self, Code};
@@ -171,7 +171,7 @@ fn only_true(flag: bool) -> Result<(), InvalidValue> {
 }
 
 fn names_model(text: Option<&str>, known: &[(&str, &str)]) -> bool {
-    text.and_then(Model::typed).is_some_and(|model| known.iter().any(|(word, _)| *word == model.name()))
+    text.and_then(Version::typed).is_some_and(|version| known.iter().any(|(word, _)| *word == version.name()))
 }
 
 fn warn_of_stand_in(node: &TreeNode, diagnostics: &mut Diagnostics) {

@@ -335,7 +335,6 @@ fn cluster() -> impl Strategy<Value = Cluster> {
         liveness_probe: None,
         restart_changes: std::collections::BTreeMap::new(),
         origins: std::collections::BTreeMap::new(),
-        models: std::collections::BTreeMap::new(),
         aims: std::collections::BTreeMap::new(),
         end: None,
         exercise: None,

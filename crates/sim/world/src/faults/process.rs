@@ -82,7 +82,7 @@ pub(super) fn restart_targets(
     FaultContext { cluster: cx, terminals, .. }: &mut FaultContext<'_>,
 ) {
     let entry = &cx.io.plan[run.entry];
-    let version = entry.model;
+    let version = entry.version();
     let change = entry.restart_change.clone();
     for host in select_target_hosts(who, run, cx) {
         if let HostRole::Terminal(terminal) = cx.io.directory.role(host) {

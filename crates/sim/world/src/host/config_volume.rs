@@ -4,7 +4,7 @@
 use rcsim_devices::{Disk, DiskSettings};
 use rcsim_engine::Streams;
 use rcsim_protocol::settings::file::{ConfigReader, lines};
-use rcsim_protocol::{Model, Settings};
+use rcsim_protocol::{Settings, Version};
 
 use crate::servers::CONFIG_FILE;
 
@@ -40,7 +40,7 @@ impl ConfigVolume {
     }
 
     /// The settings in redis.conf, with the defaults of `version`. Directives that rcsim does not know are skipped.
-    pub(super) fn read_settings(&self, version: Model) -> Settings {
+    pub(super) fn read_settings(&self, version: Version) -> Settings {
         let mut reader = ConfigReader::default();
         let mut settings = Settings::of(version);
         for line in lines(&String::from_utf8_lossy(self.disk.read(CONFIG_FILE).unwrap_or_default())) {

@@ -7,7 +7,7 @@ use rcsim_engine::Span;
 use rcsim_node::{Context, LongRunning, Node};
 use rcsim_observe::Event;
 use rcsim_protocol::settings::BUS_PORT_DISTANCE;
-use rcsim_protocol::{Command, Model, ReplicationId};
+use rcsim_protocol::{Command, ReplicationId, Version};
 use rcsim_scenario::{Address, DiskContents, RestartChange, Session};
 
 #[cfg(feature = "binaries")]
@@ -195,7 +195,7 @@ impl<'a> HostHandle<'a> {
         &mut self,
         disk: DiskContents,
         address: Address,
-        version: Option<Model>,
+        version: Option<Version>,
         change: &RestartChange,
     ) {
         let host = host_of(self.cx.place());
@@ -213,7 +213,7 @@ impl<'a> HostHandle<'a> {
             cx.io.register_host_names();
         }
         if let Some(version) = version {
-            let closest = cx.io.binaries.select_server(cx.place(), version.version(), &cx.io.scenario);
+            let closest = cx.io.binaries.select_server(cx.place(), version, &cx.io.scenario);
             let version = cx.io.binaries.binary_of(cx.place()).map_or(version, |_| closest.into());
             let mut settings = cx.machine.settings.clone();
             settings.change_version(cx.machine.behaviour.version, version);

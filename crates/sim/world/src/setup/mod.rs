@@ -20,7 +20,7 @@ use rcsim_devices::{Disk, DiskSettings, WallClock};
 use rcsim_engine::{DurationSampler, Nanos, Span};
 use rcsim_observe::Place;
 use rcsim_protocol::settings::Release;
-use rcsim_protocol::{Behaviour, Model, NodeAddress, NodeHost, NodeId, ReplicationId, Settings};
+use rcsim_protocol::{Behaviour, NodeAddress, NodeHost, NodeId, ReplicationId, Settings, Version};
 use rcsim_scenario::{MemberRole, NodeOverride};
 
 use crate::host::{Hosts, Machine};
@@ -87,7 +87,7 @@ fn add_node_host(name: &str, start_ms: i64, hosts: &mut Hosts, io: &mut Io) {
         io.directory.mark_as_standalone(place, role);
     }
     let binary = io.binaries.binary_of(place);
-    let version = binary.map_or(cluster.model_of(name), |binary| closest_version(&**binary).into());
+    let version = binary.map_or(cluster.version_of(name), |binary| closest_version(&**binary));
     let lines = cluster.settings.iter().chain(&spec.settings);
     let settings =
         initial_settings(version, lines.filter(|(name, _)| !io.binaries.lacks_setting(place, name)));
@@ -101,11 +101,10 @@ fn add_node_host(name: &str, start_ms: i64, hosts: &mut Hosts, io: &mut Io) {
 }
 
 /// The settings of a node: the defaults of its version, overridden by each of these names and values in turn.
-fn initial_settings<'a>(version: Model, lines: impl Iterator<Item = &'a (String, String)>) -> Settings {
+fn initial_settings<'a>(version: Version, lines: impl Iterator<Item = &'a (String, String)>) -> Settings {
     let mut settings = Settings { cluster_enabled: true, port: DEFAULT_PORT, ..Settings::of(version) };
-    let is_obsolete = |name: &str| {
-        Settings::directive(name).is_some_and(|it| it.is_obsolete_in(Release::of_model(version)))
-    };
+    let is_obsolete =
+        |name: &str| Settings::directive(name).is_some_and(|it| it.is_obsolete_in(Release::of(version)));
     for (name, value) in lines.filter(|(name, _)| !is_obsolete(name)) {
         settings
             .set(name, value)

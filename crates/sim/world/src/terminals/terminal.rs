@@ -273,7 +273,7 @@ impl Terminal {
                 let address = cx.io.registry.ip_of_name(&host).map(|ip| SocketAddr::new(ip, port));
                 let place = address.and_then(|it| cx.io.directory.place_of(cx.io.addresses.host_at(it)?));
                 return Some(ProgramInput::Version(
-                    cx.hosts[place.unwrap_or(Place(0))].machine().behaviour().version.version(),
+                    cx.hosts[place.unwrap_or(Place(0))].machine().behaviour().version,
                 ));
             }
             ProgramEffect::AskHost { task, request } => {

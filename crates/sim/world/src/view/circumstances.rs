@@ -74,7 +74,7 @@ fn of_entry(entry: &PlannedEntry) -> KeyValues {
     let mut keys = match action {
         Action::Restart { disk, address, .. } => restart(*disk, *address),
         Action::Upgrade { disk, address, .. } => {
-            [restart(*disk, *address), vec![("version", text(entry.model))]].concat()
+            [restart(*disk, *address), vec![("version", text(entry.version()))]].concat()
         }
         Action::Network { latency, loss, refuse, reset, bandwidth, .. } => vec![
             ("latency", latency.as_ref().map(duration)),

@@ -334,7 +334,7 @@ impl Comparison {
             let mut line = if label.is_empty() { "servers: ".to_owned() } else { format!("{label}: ") };
             line.push_str(&BinaryRecord::describe(&variant.binaries));
             if variant.binaries.is_empty() {
-                line.push_str(&format!(" of {} (cluster.version)", variant.scenario.cluster.model()));
+                line.push_str(&format!(" of {} (cluster.version)", variant.scenario.cluster.version));
             }
             let unjudged = column.unjudged();
             if !unjudged.is_empty() {

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rcsim_protocol::{Change, Model};
+use rcsim_protocol::{Change, Version};
 
 use super::{EntryId, StreamValue, id_bytes};
 use crate::value::Bytes;
@@ -144,7 +144,7 @@ impl StreamValue {
     }
 
     /// The number of entries that a group has not read yet; `None` if deletions make it unknown.
-    pub fn lag(&self, group: &ConsumerGroup, version: Model) -> Option<u64> {
+    pub fn lag(&self, group: &ConsumerGroup, version: Version) -> Option<u64> {
         if self.entries_added == 0 {
             return Some(0);
         }
@@ -193,7 +193,7 @@ impl StreamValue {
     }
 
     /// Advances a group's last delivered ID to a newly delivered entry.
-    pub fn advance_group(&mut self, name: &[u8], id: EntryId, version: Model) {
+    pub fn advance_group(&mut self, name: &[u8], id: EntryId, version: Version) {
         let Some(group) = self.groups.get(name) else { return };
         let is_count_valid = match version.has(Change::ReadCountsSeeDeletions) {
             true => group.last_id >= self.first_id && !self.has_deletions_after(group.last_id),

@@ -5,7 +5,7 @@
 use std::net::Ipv4Addr;
 
 use rcsim_protocol::nodes_conf::{CorruptConfig, Damage};
-use rcsim_protocol::{Change, Model};
+use rcsim_protocol::{Change, Version};
 
 /// The characters that a value may not have. CONFIG SET does not check an availability zone for them (DV-83).
 const RESERVED: [char; 22] = [
@@ -18,7 +18,7 @@ const RESERVED: [char; 22] = [
 /// # Errors
 ///
 /// The first field that this version does not know, or whose value it refuses (DV-83).
-pub(crate) fn check_fields(text: &[u8], version: Model) -> Result<(), CorruptConfig> {
+pub(crate) fn check_fields(text: &[u8], version: Version) -> Result<(), CorruptConfig> {
     if !version.has(Change::ShardIds) {
         return Ok(());
     }
@@ -32,7 +32,7 @@ pub(crate) fn check_fields(text: &[u8], version: Model) -> Result<(), CorruptCon
     Ok(())
 }
 
-fn is_accepted(field: &str, version: Model) -> bool {
+fn is_accepted(field: &str, version: Version) -> bool {
     let has_client_addresses = version.has(Change::ClientsHaveAddress);
     match field.split_once('=') {
         Some(("shard-id" | "nodename" | "tcp-port" | "tls-port", _)) => true,

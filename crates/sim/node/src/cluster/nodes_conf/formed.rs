@@ -7,7 +7,7 @@ use litemap::LiteMap;
 use std::fmt::Write;
 use std::sync::Arc;
 
-use rcsim_protocol::{Model, NodeIx, Registry};
+use rcsim_protocol::{NodeIx, Registry, Version};
 
 use crate::cluster::Cluster;
 use crate::text::config_file::width;
@@ -19,7 +19,7 @@ const PONG_FIELD: usize = 5;
 #[derive(Clone, Debug, Default)]
 pub struct FormedLines {
     /// The lines by the version of the file's owner, which decides the fields (DV-63), and then by node index.
-    lines: LiteMap<Model, Vec<Option<SharedLine>>>,
+    lines: LiteMap<Version, Vec<Option<SharedLine>>>,
 }
 
 /// The text of a line before and after the PONG time.

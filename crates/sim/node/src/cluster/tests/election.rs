@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use rcsim_observe::Event;
 use rcsim_observe::reason::CannotFailover;
 use rcsim_protocol::bus::{Body, Heartbeat};
-use rcsim_protocol::{Change, Epoch, Model, NodeIx, Offset, Settings, Slot};
+use rcsim_protocol::{Change, Epoch, NodeIx, Offset, Settings, Slot, Version};
 
 use crate::cluster::Resync;
 use crate::cluster::fake::{
@@ -44,7 +44,7 @@ impl Network {
 }
 
 /// A network in which the candidate has just asked for votes in epoch 4. The requests are not delivered.
-fn in_election(version: Model) -> Network {
+fn in_election(version: Version) -> Network {
     let mut network = Network::new(version);
     network.fail_master();
     network.now_ms = network.election_start_ms().expect("an election is scheduled");
@@ -53,7 +53,7 @@ fn in_election(version: Model) -> Network {
 }
 
 /// The fixed part of the election delay, in ms (EL-6, DV-36).
-fn delay_unit_ms(version: Model) -> i64 {
+fn delay_unit_ms(version: Version) -> i64 {
     if version.has(Change::DelaysFollowTimeout) { TIMEOUT_MS / 30 } else { 500 }
 }
 

@@ -3,7 +3,7 @@
 use rcsim_observe::Event;
 use rcsim_observe::reason::FailCleared;
 use rcsim_protocol::bus::{Body, GossipEntry, Heartbeat};
-use rcsim_protocol::{Card, Change, Model, NodeFlags, NodeIx, Reply};
+use rcsim_protocol::{Card, Change, NodeFlags, NodeIx, Reply, Version};
 
 use crate::cluster::fake::{MASTERS, Network, REPLICAS, TIMEOUT_MS, all_members, all_versions};
 
@@ -46,7 +46,7 @@ impl Network {
 }
 
 /// A network in which the observer flags the subject as PFAIL.
-fn with_suspicion(version: Model, observer: NodeIx) -> Network {
+fn with_suspicion(version: Version, observer: NodeIx) -> Network {
     let mut network = Network::new(version);
     network.ping_in_vain(observer, TIMEOUT_MS + 1);
     network.cron(observer);

@@ -3,7 +3,7 @@
 use rcsim_observe::Event;
 use rcsim_observe::reason::VoteDenied;
 use rcsim_protocol::bus::{Body, Message, MessageKind};
-use rcsim_protocol::{Change, Epoch, Model, NodeIx, Slot};
+use rcsim_protocol::{Change, Epoch, NodeIx, Slot, Version};
 
 use crate::cluster::fake::{MASTERS, Network, REPLICAS, SIBLING, TIMEOUT_MS, all_versions};
 use crate::data::disk::DiskStep;
@@ -13,7 +13,7 @@ const VOTER: NodeIx = MASTERS[1];
 const CANDIDATE: NodeIx = REPLICAS[0];
 
 /// A network in which the voter flags the candidate's master as FAIL.
-fn with_failed_master(version: Model) -> Network {
+fn with_failed_master(version: Version) -> Network {
     let mut network = Network::new(version);
     network.announce_fail(VOTER, MASTERS[0]);
     network

@@ -2,7 +2,7 @@
 //!
 //! Rules: DV-91.
 
-use rcsim_protocol::{Change, Command, Model, Reply};
+use rcsim_protocol::{Change, Command, Reply, Version};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::KeyContext;
@@ -22,7 +22,7 @@ pub(super) struct Comparison<'a> {
 
 impl<'a> Comparison<'a> {
     /// Parses the option at `index`; `None` if the version has no such option, or if its argument is missing.
-    pub(super) fn parse(command: &'a Command, index: usize, version: Model) -> Option<Comparison<'a>> {
+    pub(super) fn parse(command: &'a Command, index: usize, version: Version) -> Option<Comparison<'a>> {
         let (wants_equal, compares_digest) = match () {
             () if command.is(index, "ifeq") && version.has(Change::SetComparesValues) => (true, false),
             () if !version.has(Change::ValuesHaveDigests) => return None,

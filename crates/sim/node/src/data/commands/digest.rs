@@ -3,7 +3,7 @@
 //! The digests equal those of a real server. They cover the type, each element and the presence of a TTL, but not its
 //! length. Rules: CL-27, CM-37.
 
-use rcsim_protocol::{Change, Model};
+use rcsim_protocol::{Change, Version};
 use std::fmt::Write as _;
 
 use sha1_smol::Sha1;
@@ -14,12 +14,12 @@ use crate::text::numbers::format_17g;
 type Digest = [u8; 20];
 
 /// The digest of a value as 40 hex digits; all zeros for a missing key.
-pub(crate) fn digest(entry: Option<&KeyEntry>, version: Model) -> String {
+pub(crate) fn digest(entry: Option<&KeyEntry>, version: Version) -> String {
     hex(&entry.map_or([0; 20], |entry| digest_of(entry, [0; 20], version)))
 }
 
 /// The digest of the whole data set, independent of key order; all zeros if it is empty.
-pub(crate) fn digest_of_all(keyspace: &Keyspace, version: Model) -> String {
+pub(crate) fn digest_of_all(keyspace: &Keyspace, version: Version) -> String {
     let mut all = [0; 20];
     for database in keyspace.databases().filter(|database| !database.is_empty()) {
         mix_in_order(&mut all, &database.id().0.to_be_bytes());
@@ -40,7 +40,7 @@ fn hex(digest: &Digest) -> String {
 }
 
 /// Mixes a value, and whether it has a TTL, into `digest`.
-fn digest_of(entry: &KeyEntry, mut digest: Digest, version: Model) -> Digest {
+fn digest_of(entry: &KeyEntry, mut digest: Digest, version: Version) -> Digest {
     match &entry.value {
         Value::String(bytes) => {
             mix_in_order(&mut digest, &0_u32.to_be_bytes());

@@ -4,7 +4,7 @@
 
 use std::ops::Range;
 
-use rcsim_protocol::{Change, Command, Model, Reply};
+use rcsim_protocol::{Change, Command, Reply, Version};
 
 use super::expiry::{Conditions, Expiry, invalid_expire_time};
 use crate::text::arguments::{
@@ -33,7 +33,7 @@ pub(super) fn parse_field_expiry(
     command: &Command,
     expiry: Expiry,
     now_ms: i64,
-    version: Model,
+    version: Version,
 ) -> Result<i64, Reply> {
     let number = required_integer(command, expiry.index)?;
     let is_redis = !version.has(Change::OwnFieldTtlSyntax);
@@ -47,7 +47,11 @@ pub(super) fn parse_field_expiry(
 }
 
 /// Parses `key FIELDS numfields field…`. Valkey does not check the keyword FIELDS.
-pub(super) fn parse_fields(command: &Command, version: Model, only_reads: bool) -> Result<FieldWords, Reply> {
+pub(super) fn parse_fields(
+    command: &Command,
+    version: Version,
+    only_reads: bool,
+) -> Result<FieldWords, Reply> {
     if !version.has(Change::OwnFieldTtlSyntax) {
         parse_trailing_fields(command, 2, "Number of fields must be a positive integer")
     } else if required_integer(command, 3)? == command.len() as i64 - 4 {
@@ -103,7 +107,7 @@ fn unknown_argument(command: &Command, index: usize) -> Reply {
 /// Parses the conditions and fields that follow the time in HEXPIRE and related commands.
 pub(super) fn parse_conditions_and_fields(
     command: &Command,
-    version: Model,
+    version: Version,
 ) -> Result<(Conditions, FieldWords), Reply> {
     if version.has(Change::OwnFieldTtlSyntax) {
         return parse_options_then_fields(command, 3, 1, |options| Conditions::parse(command, options));
@@ -189,7 +193,7 @@ impl FieldAccess {
         self,
         command: &Command,
         now_ms: i64,
-        version: Model,
+        version: Version,
     ) -> Result<(FieldOptions, FieldWords), Reply> {
         if !version.has(Change::OwnFieldTtlSyntax) {
             return self.parse_redis_syntax(command, now_ms, version);
@@ -202,7 +206,7 @@ impl FieldAccess {
         self,
         command: &Command,
         now_ms: i64,
-        version: Model,
+        version: Version,
     ) -> Result<(FieldOptions, FieldWords), Reply> {
         let (name, flag, width) = self.grammar();
         let only_one =
@@ -254,7 +258,7 @@ impl FieldAccess {
         self,
         command: &Command,
         mut words: Range<usize>,
-        version: Model,
+        version: Version,
     ) -> Option<FieldOptions> {
         let mut options = FieldOptions::default();
         let agrees = |known: &mut Option<bool>, wanted| known.replace(wanted) != Some(!wanted);

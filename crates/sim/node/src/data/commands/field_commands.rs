@@ -3,7 +3,7 @@
 //! Expiry is propagated as an absolute time, or as HDEL if the time has passed. Redis mostly checks the key before the
 //! arguments; Valkey checks the arguments first.
 
-use rcsim_protocol::{Change, Command, Model, Reply};
+use rcsim_protocol::{Change, Command, Reply, Version};
 
 use super::KeyContext;
 use super::expiry::Expiry;
@@ -39,7 +39,7 @@ fn build_fields_command(head: &[&[u8]], fields: &[&[u8]], tail: &[&[u8]]) -> Com
 }
 
 /// Sets the TTL of a field. Valkey first converts the hash, because its listpacks cannot hold TTLs.
-fn set_field_ttl(hash: &mut HashValue, field: &[u8], at_ms: i64, version: Model) {
+fn set_field_ttl(hash: &mut HashValue, field: &[u8], at_ms: i64, version: Version) {
     if version.has(Change::OwnFieldTtlEncoding) {
         hash.set_packed(false);
     }

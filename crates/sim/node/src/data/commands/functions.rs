@@ -3,7 +3,7 @@
 //! This file handles only their source code. `server/scripts` runs a client's library to validate it before it is stored;
 //! a replicated library was validated by the master. Rules: CM-33.
 
-use rcsim_protocol::{Command, Model, Reply};
+use rcsim_protocol::{Command, Reply, Version};
 
 use super::KeyContext;
 use crate::data::keyspace::{Bytes, Functions, Keyspace};
@@ -13,7 +13,7 @@ use crate::text::arguments::{ReplyResult, argument_for_error, text, word};
 /// Computes the libraries after FUNCTION LOAD, DELETE, FLUSH or RESTORE, and the reply, without storing them.
 pub(crate) fn compute_function_change(
     keyspace: &Keyspace,
-    version: Model,
+    version: Version,
     command: &Command,
 ) -> Result<(Functions, Reply), Reply> {
     let mut functions = keyspace.functions().clone();
@@ -48,7 +48,7 @@ pub(crate) fn functions_payload(cx: &KeyContext<'_>) -> Vec<u8> {
     rdb::dump_functions(functions, cx.settings.rdbcompression, cx.behaviour.version)
 }
 
-fn restore_functions(version: Model, functions: &mut Functions, command: &Command) -> ReplyResult {
+fn restore_functions(version: Version, functions: &mut Functions, command: &Command) -> ReplyResult {
     if command.len() > 4 {
         return Err(too_many_arguments_error("RESTORE"));
     }

@@ -5,7 +5,7 @@
 //! access frequency only under LFU (EV-5).
 
 use rcsim_protocol::settings::MaxmemoryPolicy;
-use rcsim_protocol::{Change, Command, Model, Reply};
+use rcsim_protocol::{Change, Command, Reply, Version};
 
 use super::KeyContext;
 use crate::command_table::key_places::{KeyPlaces, NONE, one_at};
@@ -46,7 +46,7 @@ const HELP: &[&str] = &[
 const SHARED: std::ops::Range<i64> = 0..10_000;
 
 /// The longest string that a key can hold with the encoding `embstr`, in bytes.
-fn longest_embedded(key: &[u8], entry: &KeyEntry, version: Model) -> usize {
+fn longest_embedded(key: &[u8], entry: &KeyEntry, version: Version) -> usize {
     if !version.has(Change::LongerStringsAreEmbedded) {
         return 44;
     }

@@ -1,7 +1,7 @@
 //! The commands that recreate a key: for an AOF rewrite without RDB preamble, and for atomic slot migration.
 
 use rcsim_protocol::bulk::Weight;
-use rcsim_protocol::{Change, Command, Model, key_slot};
+use rcsim_protocol::{Change, Command, Version, key_slot};
 
 use crate::data::keyspace::{
     Bytes, ConsumerGroup, EntryId, HashValue, KeyEntry, ProducerLimits, StreamValue, Value,
@@ -15,7 +15,7 @@ const ELEMENTS: usize = 64;
 pub(in crate::data) fn commands_to_recreate_key(
     key: &[u8],
     entry: &KeyEntry,
-    version: Model,
+    version: Version,
 ) -> Vec<Command> {
     let mut commands = match &entry.value {
         Value::String(value) => vec![Command::new([&b"SET"[..], key, value])],
@@ -53,7 +53,7 @@ pub(super) fn set_field_with_ttl_commands(
     key: &[u8],
     timed: TimedField<'_>,
     set: &str,
-    version: Model,
+    version: Version,
 ) -> Vec<Command> {
     let TimedField { field, value, at_ms } = timed;
     let time = at_ms.to_string().into_bytes();
@@ -68,7 +68,7 @@ pub(super) fn set_field_with_ttl_commands(
 }
 
 /// The commands that recreate a hash, fields with a TTL first. A version without field TTLs drops the TTLs.
-fn commands_for_hash(key: &[u8], hash: &HashValue, version: Model) -> Vec<Command> {
+fn commands_for_hash(key: &[u8], hash: &HashValue, version: Version) -> Vec<Command> {
     let keeps_ttls = version.has(Change::FieldsExpire);
     let expiry = |field: &[u8]| if keeps_ttls { hash.expiry(field) } else { None };
     let timed = hash.iter().filter_map(|(field, value)| {
@@ -96,7 +96,7 @@ fn batch_commands<const N: usize>(
     elements.chunks(ELEMENTS).map(command).collect()
 }
 
-fn commands_for_stream(key: &[u8], stream: &StreamValue, version: Model) -> Vec<Command> {
+fn commands_for_stream(key: &[u8], stream: &StreamValue, version: Version) -> Vec<Command> {
     let text = |id: EntryId| id.to_string().into_bytes();
     let mut commands: Vec<Command> = stream
         .range(EntryId::MIN, EntryId::MAX)

@@ -4,7 +4,7 @@
 //! MATCH and TYPE filter them. Cursors are parsed as leniently as by `strtoul`.
 
 use rcsim_protocol::slot::hash_tag;
-use rcsim_protocol::{Change, Command, Model, Reply, Slot, key_slot};
+use rcsim_protocol::{Change, Command, Reply, Slot, Version, key_slot};
 
 use super::KeyContext;
 use super::scan_cursor::ScanCursor;
@@ -39,7 +39,7 @@ impl<'a> ScanFilter<'a> {
     pub(super) fn parse(
         command: &'a Command,
         cursor: usize,
-        version: Model,
+        version: Version,
     ) -> Result<ScanFilter<'a>, Reply> {
         let mut wanted = ScanFilter {
             count: 10,
@@ -106,7 +106,7 @@ pub(super) fn pattern_slot(pattern: &[u8]) -> Option<Slot> {
 
 /// Parses a cursor like `strtoul`: it may have a sign or be empty, and a NUL byte ends it. Later versions allow leading
 /// blanks, but no minus sign and no empty cursor (DV-74).
-pub(super) fn parse_cursor(word: &[u8], version: Model) -> Option<u64> {
+pub(super) fn parse_cursor(word: &[u8], version: Version) -> Option<u64> {
     let mut word = word.split(|byte| *byte == 0).next().unwrap_or_default();
     if version.has(Change::CursorsAreUnsigned) {
         word =
@@ -204,7 +204,7 @@ mod tests {
 
     #[test]
     fn cursors_have_the_forms_that_redis_reads() {
-        let read = |word: &str| parse_cursor(word.as_bytes(), Model::default());
+        let read = |word: &str| parse_cursor(word.as_bytes(), Version::default());
         assert_eq!(
             (read(""), read("007"), read("+7"), read("-1")),
             (Some(0), Some(7), Some(7), Some(u64::MAX))
@@ -213,7 +213,7 @@ mod tests {
         for word in ["-", " 0", "0 ", "0x1", "1.5", "18446744073709551616"] {
             assert_eq!(read(word), None, "{word:?}");
         }
-        let later = ["-1", "", "+0", " 0"].map(|word| parse_cursor(word.as_bytes(), Model::EXTREMES[1]));
+        let later = ["-1", "", "+0", " 0"].map(|word| parse_cursor(word.as_bytes(), Version::EXTREMES[1]));
         assert_eq!(later, [None, None, Some(0), Some(0)]);
     }
 }

@@ -1,6 +1,6 @@
 //! XINFO: information about a stream, its groups and their consumers.
 
-use rcsim_protocol::{Change, Command, Model, Reply};
+use rcsim_protocol::{Change, Command, Reply, Version};
 
 use super::KeyContext;
 use super::stream_groups::no_such_group_error;
@@ -170,7 +170,7 @@ fn describe_group_in_full(
     group: &ConsumerGroup,
     stream: &StreamValue,
     most: usize,
-    version: Model,
+    version: Version,
 ) -> Vec<(&'static str, Reply)> {
     let knows_activity = version.has(Change::ConsumersAreActive);
     let pending = group.pending().iter().take(most).map(|(id, delivery)| {

@@ -4,7 +4,7 @@
 //! XGROUP CREATECONSUMER and SETID (RP-3); later versions always send SETID (DV-93). Reading pending entries again increases their delivery count, but is not
 //! propagated.
 
-use rcsim_protocol::{Change, Command, Model, Reply};
+use rcsim_protocol::{Change, Command, Reply, Version};
 
 use super::KeyContext;
 use super::access::as_collection;
@@ -41,7 +41,7 @@ struct StreamReader<'a> {
     most: usize,
     min_idle_ms: Option<i64>,
     now_ms: i64,
-    version: Model,
+    version: Version,
 }
 
 /// The index of the first key after STREAMS, and the number of keys. As many IDs follow the keys.
@@ -72,7 +72,7 @@ fn parse_min_idle(command: &Command, index: usize, by_group: bool) -> Result<i64
 }
 
 /// The error for more keys than IDs.
-fn unbalanced_error(by_group: bool, version: Model) -> Reply {
+fn unbalanced_error(by_group: bool, version: Version) -> Reply {
     let (name, ids) = match () {
         () if !version.has(Change::TextsAreRevised) => ("XREAD", "ID or '$'"),
         () if by_group => ("'xreadgroup'", "ID or '>'"),

@@ -1,7 +1,7 @@
 //! Commands on the entries of one stream. XADD is propagated with the generated ID, and an approximate trim as an exact
 //! one (RP-3).
 
-use rcsim_protocol::{Change, Command, Model, Reply};
+use rcsim_protocol::{Change, Command, Reply, Version};
 
 use super::KeyContext;
 use super::stream_deletions::parse_policy;
@@ -35,7 +35,7 @@ struct EditOptions<'a> {
 }
 
 impl<'a> EditOptions<'a> {
-    fn parse(command: &'a Command, adds: bool, version: Model) -> Result<EditOptions<'a>, Reply> {
+    fn parse(command: &'a Command, adds: bool, version: Version) -> Result<EditOptions<'a>, Reply> {
         let mut options = EditOptions {
             trim: None,
             trim_index: 0,

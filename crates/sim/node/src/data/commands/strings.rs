@@ -3,7 +3,7 @@
 //! Some are propagated in another form: SET with a relative TTL as SET PXAT, GETDEL as DEL, GETEX as PEXPIREAT or
 //! PERSIST, and GETSET as SET (RP-3).
 
-use rcsim_protocol::{Change, Command, Model, Reply};
+use rcsim_protocol::{Change, Command, Reply, Version};
 
 use super::KeyContext;
 use super::comparisons::Comparison;
@@ -367,7 +367,7 @@ fn resolve_byte_range(start: i64, end: i64, len: usize) -> std::ops::Range<usize
 }
 
 /// Parses the options of SET, starting with the argument at index `first`.
-fn parse_set_options(command: &Command, first: usize, version: Model) -> Result<SetOptions<'_>, Reply> {
+fn parse_set_options(command: &Command, first: usize, version: Version) -> Result<SetOptions<'_>, Reply> {
     let mut options = SetOptions::default();
     let mut index = first;
     while index < command.len() {

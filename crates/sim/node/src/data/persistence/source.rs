@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use rcsim_protocol::bulk::Weight;
-use rcsim_protocol::{Change, Model, Settings};
+use rcsim_protocol::{Change, Settings, Version};
 
 use super::damage::DataDamage;
 use super::files::{FileNames, FileSet};
@@ -57,7 +57,7 @@ pub(super) fn read_data_files(
     names: &FileNames,
     settings: &Settings,
     skip_expired_before_ms: Option<i64>,
-    server: Model,
+    server: Version,
 ) -> Result<(FileSet, Source), DataDamage> {
     let files = match disk.get(&names.path(&names.manifest_name())) {
         Some(text) => FileSet::parse(text).ok_or(DataDamage::BadManifest)?,
@@ -83,7 +83,7 @@ fn load_rdb(
     bytes: &[u8],
     skip_expired_before_ms: Option<i64>,
     settings: &Settings,
-    server: Model,
+    server: Version,
 ) -> Result<Loaded, DataDamage> {
     let load = if settings.cluster_enabled { rdb::load } else { rdb::load_standalone };
     let loaded = load(bytes, skip_expired_before_ms, server);
@@ -91,7 +91,7 @@ fn load_rdb(
 }
 
 /// Parses one AOF file, which may start with an RDB preamble. Expired keys of the preamble are kept (RB-6).
-fn parse_aof_file(name: &str, bytes: &[u8], settings: &Settings, server: Model) -> LogSource {
+fn parse_aof_file(name: &str, bytes: &[u8], settings: &Settings, server: Version) -> LogSource {
     let parse_from =
         |start| parse_aof(bytes, start, name, &settings.rename_command, CommandTable::of(server));
     let file = |base, replay| LogSource { name: name.to_owned(), length: bytes.len() as u64, base, replay };

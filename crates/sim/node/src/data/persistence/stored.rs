@@ -5,7 +5,7 @@
 use std::sync::Arc;
 
 use rcsim_observe::{StoredData, StoredValue};
-use rcsim_protocol::{Behaviour, Model, ReplicationId, Settings};
+use rcsim_protocol::{Behaviour, ReplicationId, Settings, Version};
 
 use super::damage::DataDamage;
 use super::files::FileNames;
@@ -23,7 +23,7 @@ pub fn stored_data(settings: &Settings, behaviour: Behaviour, disk: &Files) -> S
 
 /// As [`stored_data`], for the files of a server binary. `None` if the files contain a format, type or command that the
 /// model does not know but the binary may.
-pub fn stored_data_of_binary(settings: &Settings, version: Model, disk: &Files) -> Option<StoredData> {
+pub fn stored_data_of_binary(settings: &Settings, version: Version, disk: &Files) -> Option<StoredData> {
     match read(settings, Behaviour { version, ..Behaviour::default() }, disk) {
         Ok(data) => Some(values(&data)),
         Err(damage) => (!is_beyond_the_model(&damage)).then(StoredData::new),
@@ -35,8 +35,8 @@ fn is_beyond_the_model(damage: &DataDamage) -> bool {
         DataDamage::Snapshot(error) => match error.fault {
             RdbFault::Version(number) => {
                 let reads =
-                    |version: Model| u16::try_from(number).is_ok_and(|it| version.reads_snapshots(it));
-                !Model::ALL.iter().any(|(version, ..)| reads(*version))
+                    |version: Version| u16::try_from(number).is_ok_and(|it| version.reads_snapshots(it));
+                !Version::ALL.iter().any(|(version, ..)| reads(*version))
             }
             RdbFault::Truncated | RdbFault::Signature | RdbFault::Checksum { .. } => false,
             _ => true,

@@ -3,7 +3,7 @@
 //! Rules: DV-23, DV-50. Two CLUSTER commands are replicated only to replicas that understand them: SETSLOT, and the
 //! FAILOVER by which a master that shuts down hands over.
 
-use rcsim_protocol::{Change, Command, Model, NodeId};
+use rcsim_protocol::{Change, Command, NodeId, Version};
 
 use super::{AttachedReplica, Replication};
 use crate::data::Data;
@@ -51,7 +51,7 @@ impl Data {
     const TAKES_OVER: Release = (9, 0);
 
     /// The version whose RDB format the next full sync uses: an older format if any waiting replica needs it (DV-68).
-    pub(super) fn rdb_format_for_replicas(&self) -> Model {
+    pub(super) fn rdb_format_for_replicas(&self) -> Version {
         let version = self.behaviour.version;
         let mut waiting = self.replication.replicas.values().filter(|replica| replica.waits_for_snapshot());
         let has_older = waiting.any(|replica| self.needs_old_rdb_format(replica));
@@ -94,7 +94,7 @@ impl Data {
     }
 
     /// Sets the version and node ID of a replica that is already connected when a run begins.
-    pub(crate) fn set_replica_identity(&mut self, connection: ConnectionId, node: NodeId, version: Model) {
+    pub(crate) fn set_replica_identity(&mut self, connection: ConnectionId, node: NodeId, version: Version) {
         let tells = |change| version.has(change);
         if let Some(replica) = self.replication.replicas.get_mut(&connection) {
             replica.identity = ReplicaIdentity {

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use rcsim_protocol::{Command, Model, Offset, ReplicationId};
+use rcsim_protocol::{Command, Offset, ReplicationId, Version};
 
 use crate::data::SlotImport;
 use crate::data::keyspace::{DatabaseId, Keyspace};
@@ -14,9 +14,9 @@ use crate::effect::Work;
 #[derive(Clone, Debug)]
 pub struct Snapshot {
     /// The version of the server that made the snapshot; not every version can read it (DV-68).
-    pub made_by: Model,
+    pub made_by: Version,
     /// The version whose RDB format the snapshot is written in (DV-68).
-    pub written_as: Model,
+    pub written_as: Version,
     /// The master's replication ID.
     pub id: ReplicationId,
     /// The replication offset at which the snapshot was taken.

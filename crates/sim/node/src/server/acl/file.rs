@@ -3,7 +3,7 @@
 //! Rules: CM-36. If any line has an error, no user is loaded.
 
 use litemap::LiteMap;
-use rcsim_protocol::{Model, Settings};
+use rcsim_protocol::{Settings, Version};
 
 use super::rule_error::RuleError;
 use super::user::User;
@@ -16,7 +16,7 @@ pub(super) fn read(
     text: &[u8],
     name: &str,
     settings: &Settings,
-    version: Model,
+    version: Version,
 ) -> Result<LiteMap<Bytes, User>, String> {
     let mut users = LiteMap::new();
     let mut errors = String::new();
@@ -47,7 +47,7 @@ pub(super) fn read(
     Ok(users)
 }
 
-fn user_from_rules(rules: &[Vec<u8>], settings: &Settings, version: Model) -> Result<User, String> {
+fn user_from_rules(rules: &[Vec<u8>], settings: &Settings, version: Version) -> Result<User, String> {
     let mut user = User::new(version);
     if allows_all_channels_by_default(settings) {
         user.apply(b"allchannels", true, version).expect("a rule that there is");

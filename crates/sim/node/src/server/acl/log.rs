@@ -4,7 +4,7 @@
 
 use std::collections::VecDeque;
 
-use rcsim_protocol::{Change, Model, Reply};
+use rcsim_protocol::{Change, Reply, Version};
 
 use crate::data::keyspace::Bytes;
 use crate::text::numbers::seconds;
@@ -74,7 +74,7 @@ impl AclLog {
     }
 
     /// The latest `count` entries, as ACL LOG shows them.
-    pub(crate) fn show(&self, count: usize, now_ms: i64, version: Model) -> Reply {
+    pub(crate) fn show(&self, count: usize, now_ms: i64, version: Version) -> Reply {
         let entry = |AclLogEntry { refusal, count, id, created_ms, at_ms }: &AclLogEntry| {
             let mut fields = vec![
                 ("count", Reply::Integer(*count)),

@@ -23,7 +23,7 @@ mod user;
 
 use litemap::LiteMap;
 use rcsim_protocol::settings::PubsubDefault;
-use rcsim_protocol::{Change, Command, Model, Reply, Settings};
+use rcsim_protocol::{Change, Command, Reply, Settings, Version};
 
 use crate::command_table::flags::Flags;
 use crate::command_table::{CommandTable, Declaration};
@@ -45,7 +45,7 @@ pub(crate) struct Acl {
     /// Whether `default` is the only user and may do everything, so that permission checks can be skipped.
     is_open: bool,
     /// The server version, which decides the command names that rules may use.
-    version: Model,
+    version: Version,
     pub(crate) log: AclLog,
 }
 
@@ -54,7 +54,7 @@ impl Acl {
     ///
     /// # Errors
     /// The invalid `user` line, and the reason.
-    pub(crate) fn new(settings: &Settings, version: Model) -> Result<Acl, String> {
+    pub(crate) fn new(settings: &Settings, version: Version) -> Result<Acl, String> {
         let mut acl = Acl { users: LiteMap::new(), is_open: true, version, log: AclLog::default() };
         acl.users.insert(DEFAULT.into(), User::default_user(&settings.requirepass, version));
         for line in &settings.user.0 {
@@ -245,7 +245,7 @@ pub(crate) fn categories() -> impl Iterator<Item = &'static str> {
 }
 
 /// The names of the commands in a category.
-pub(crate) fn commands_in(category: &str, version: Model) -> impl Iterator<Item = &'static str> {
+pub(crate) fn commands_in(category: &str, version: Version) -> impl Iterator<Item = &'static str> {
     CommandTable::of(version)
         .rows()
         .filter(move |command| is_in_category(command, category))

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use litemap::LiteMap;
 use rcsim_protocol::settings::Releases;
-use rcsim_protocol::{Change, Command, Model};
+use rcsim_protocol::{Change, Command, Version};
 
 use super::databases::{Databases, Selection};
 use super::denial::{Denial, DenialReason, needed_access};
@@ -37,7 +37,7 @@ impl Access {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Selector {
     /// The server version, which decides the commands that rules may name.
-    pub(super) version: Model,
+    pub(super) version: Version,
     /// The names of the allowed commands and subcommands; empty while `has_all_commands` is set.
     commands: BTreeSet<&'static str>,
     /// Commands that are allowed only with one of these first arguments.
@@ -62,7 +62,7 @@ pub(super) fn is_in_category(declaration: &Declaration, category: &str) -> bool 
 
 impl Selector {
     /// A selector that allows nothing.
-    pub(super) fn new(version: Model) -> Selector {
+    pub(super) fn new(version: Version) -> Selector {
         Selector { version, ..Selector::default() }
     }
 
@@ -183,7 +183,7 @@ impl Selector {
         let mut parts = name.split(|byte| *byte == b'|');
         let Some(command) = parts.next().and_then(|name| CommandTable::of(self.version).find(name)) else {
             // Another release of this version has the command. The node cannot run it, so its rule changes nothing.
-            let exists = Releases::of(self.version.version()).iter().any(|release| release.has_command(name));
+            let exists = Releases::of(self.version).iter().any(|release| release.has_command(name));
             return if exists { Ok(()) } else { Err(RuleError::Unknown) };
         };
         let second = parts.next();

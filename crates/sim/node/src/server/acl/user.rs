@@ -2,7 +2,7 @@
 //!
 //! Rules: CM-36. Passwords are stored only as SHA-256 hashes.
 
-use rcsim_protocol::{Change, Command, Model};
+use rcsim_protocol::{Change, Command, Version};
 use sha2::{Digest, Sha256};
 
 use super::databases::Selection;
@@ -27,7 +27,7 @@ pub(crate) struct User {
 
 impl User {
     /// A disabled user without any permissions.
-    pub(super) fn new(version: Model) -> User {
+    pub(super) fn new(version: Version) -> User {
         User {
             is_on: false,
             needs_no_password: false,
@@ -38,7 +38,7 @@ impl User {
     }
 
     /// The user `default`, with this password if it is not empty.
-    pub(super) fn default_user(password: &str, version: Model) -> User {
+    pub(super) fn default_user(password: &str, version: Version) -> User {
         let mut user = User { is_on: true, ..User::new(version) };
         for rule in ["+@all", "~*", "&*"] {
             user.selectors[0].apply(rule.as_bytes()).expect("a rule that there is");
@@ -68,7 +68,7 @@ impl User {
         &mut self,
         rule: &[u8],
         opens_channels: bool,
-        version: Model,
+        version: Version,
     ) -> Result<(), RuleError> {
         let is = |word: &str| rule.eq_ignore_ascii_case(word.as_bytes());
         match rule {

@@ -3,7 +3,7 @@
 //! Users come from redis.conf, where CONFIG REWRITE keeps them, or from the ACL file (`aclfile`), which only ACL SAVE
 //! writes. Rules: CM-36. Texts were compared with a running 7.0.15.
 
-use rcsim_protocol::{Change, Command, Model, Reply};
+use rcsim_protocol::{Change, Command, Reply, Version};
 
 use crate::command_table::{CommandTable, find};
 use crate::context::{Clock, Context};
@@ -47,7 +47,7 @@ pub(crate) const HELP: &[&str] = &[
     "    The user as whom this connection is logged in.",
 ];
 
-fn no_acl_file_error(version: Model) -> Reply {
+fn no_acl_file_error(version: Version) -> Reply {
     let text = "This Redis instance is not configured to use an ACL file. You may want to specify users via the ACL SETUSER \
          command and then issue a CONFIG REWRITE (assuming you have a Redis configuration file set) in order to store \
          users in the Redis configuration.";

@@ -4,7 +4,7 @@
 //! DOCS has the summary, group and first version, but no argument syntax. Rules: CM-1, RD-2.
 
 use rcsim_protocol::settings::RenamedCommands;
-use rcsim_protocol::{Command, Model, Reply};
+use rcsim_protocol::{Command, Reply, Version};
 
 use crate::command_table::docs::documented;
 use crate::command_table::find::satisfies_arity;
@@ -120,7 +120,7 @@ fn status_reply(word: &'static str) -> Reply {
 fn parse_inner_command(
     command: &Command,
     renamed: &RenamedCommands,
-    version: Model,
+    version: Version,
 ) -> Result<(Command, &'static Declaration), Reply> {
     let inner = renamed.with_usual_name(&Command::new(command.words().skip(2)));
     let inner = inner.ok_or_else(|| Reply::err("Invalid command specified"))?;

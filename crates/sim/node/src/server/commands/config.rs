@@ -5,7 +5,7 @@
 //! backlog keeps its size, and CONFIG REWRITE is durable at once.
 
 use rcsim_protocol::settings::{DirectiveEffect, Release, UserLines};
-use rcsim_protocol::{Command, Model, Reply, Settings};
+use rcsim_protocol::{Command, Reply, Settings, Version};
 
 use crate::context::Context;
 use crate::data::Data;
@@ -41,7 +41,7 @@ impl Server {
             };
             for name in names {
                 let known = found.iter().any(|(other, _)| other.eq_ignore_ascii_case(&name));
-                let directive = Settings::directive_in(Release::of_model(self.version()), &name);
+                let directive = Settings::directive_in(Release::of(self.version()), &name);
                 let is_readable = directive.is_some_and(|directive| !directive.is_only_in_files());
                 if let Some(value) = self.settings.get(&name)
                     && is_readable
@@ -129,10 +129,9 @@ impl Server {
 }
 
 /// The names and aliases of all directives of a version that a pattern matches, in the order of the table.
-fn find_matching_directives(pattern: &str, version: Model) -> Vec<String> {
-    let shown = Settings::names()
-        .filter_map(|it| it.in_release(Release::of_model(version)))
-        .filter(|it| !it.is_hidden);
+fn find_matching_directives(pattern: &str, version: Version) -> Vec<String> {
+    let shown =
+        Settings::names().filter_map(|it| it.in_release(Release::of(version))).filter(|it| !it.is_hidden);
     let names = shown.flat_map(|directive| [Some(directive.name), directive.alias]);
     let pattern = pattern.to_ascii_lowercase();
     let fits = |name: &&str| matches(pattern.as_bytes(), name.as_bytes());

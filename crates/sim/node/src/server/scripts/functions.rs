@@ -6,7 +6,7 @@
 use litemap::LiteMap;
 use std::sync::Arc;
 
-use rcsim_protocol::{Command, Model, Reply};
+use rcsim_protocol::{Command, Reply, Version};
 
 use super::memory::ScriptMemory;
 use super::run::Compiled;
@@ -60,7 +60,7 @@ impl KnownFunctions {
     fn recompile(
         &self,
         functions: &Functions,
-        version: Model,
+        version: Version,
         memory: ScriptMemory,
     ) -> (KnownFunctions, Result<(), Reply>) {
         let mut known = KnownFunctions { of: functions.clone(), ..KnownFunctions::default() };

@@ -1,6 +1,6 @@
 //! The replies to SCRIPT HELP and FUNCTION HELP.
 
-use rcsim_protocol::{Change, Model, Reply};
+use rcsim_protocol::{Change, Reply, Version};
 
 use crate::text::wording::help;
 
@@ -26,7 +26,7 @@ pub(crate) const FUNCTION: &[&str] = &[
     "    and REPLACE overwrites it. FLUSH drops every library first.",
 ];
 
-pub(crate) fn script_help(version: Model) -> Reply {
+pub(crate) fn script_help(version: Version) -> Reply {
     let has_engines = version.has(Change::ScriptEnginesAreModules);
     let mut lines = vec![
         "SCRIPT <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",

@@ -12,7 +12,7 @@ use mlua::state::{GcIncParams, GcMode};
 use mlua::{
     Error, Function, HookTriggers, IntoLuaMulti, Lua, LuaOptions, Result, StdLib, Table, Value, VmState,
 };
-use rcsim_protocol::{Change, Model, Reply};
+use rcsim_protocol::{Change, Reply, Version};
 
 use super::clock::PORTION;
 use super::libraries::{self, SharedJsonSettings};
@@ -180,7 +180,7 @@ static SANDBOX: LazyLock<Compiled> = LazyLock::new(|| {
 /// A Lua state with the sandbox in it.
 pub(super) struct Interpreter {
     pub(super) lua: Lua,
-    pub(super) version: Model,
+    pub(super) version: Version,
     /// The writable tables behind the read-only `_G`, `redis` and `math` of a script.
     pub(super) globals: Table,
     pub(super) redis: Table,
@@ -191,7 +191,7 @@ pub(super) struct Interpreter {
 }
 
 impl Interpreter {
-    pub(super) fn new(kind: CodeKind, version: Model) -> Result<Interpreter> {
+    pub(super) fn new(kind: CodeKind, version: Version) -> Result<Interpreter> {
         // Lua 5.1 has coroutines in its base library, which is always loaded.
         let standard = StdLib::TABLE | StdLib::STRING | StdLib::MATH;
         let lua = Lua::new_with(standard, LuaOptions::new().catch_rust_panics(false))?;
@@ -309,7 +309,7 @@ impl ScriptFailure {
     }
 
     /// Builds the error reply, with the script's SHA-1 or the function's name, and the line number.
-    pub(super) fn reply(&self, called: &str, code: &str, version: Model) -> Reply {
+    pub(super) fn reply(&self, called: &str, code: &str, version: Version) -> Reply {
         let text = &self.text;
         Reply::error(match self.line {
             Some(line) if version.has(Change::FailedScriptIsUnnamed) => {

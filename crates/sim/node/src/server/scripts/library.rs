@@ -6,7 +6,7 @@ use std::cell::RefCell;
 
 use litemap::LiteMap;
 use mlua::{Function, Lua, MultiValue, Scope, Table, Value};
-use rcsim_protocol::{Change, Model, Reply};
+use rcsim_protocol::{Change, Reply, Version};
 
 use super::ScriptArguments;
 use super::functions::Registered;
@@ -48,7 +48,7 @@ pub(super) fn unknown_function() -> Reply {
 /// Compiles a library, and runs it to learn which functions it registers.
 pub(super) fn read(
     text: &[u8],
-    version: Model,
+    version: Version,
     memory: ScriptMemory,
 ) -> Result<(Compiled, LiteMap<String, Registered>), Reply> {
     // Strip the shebang line but keep its newline, so that line numbers stay the same.
@@ -195,7 +195,7 @@ impl Registration {
 
     /// Adds this function to those that the library has registered. Redis checks the name here, and calls it a library
     /// name in the error.
-    fn add_to(self, functions: &mut Vec<Registration>, version: Model) -> Result<(), String> {
+    fn add_to(self, functions: &mut Vec<Registration>, version: Version) -> Result<(), String> {
         if !version.has(Change::ScriptEnginesAreNamed) {
             let known = functions.iter().map(|function| &function.name);
             self.check_name(known).map_err(|error| error.replace("Function names", "Library names"))?;

@@ -80,7 +80,7 @@ mod run {
 #[cfg(target_family = "wasm")]
 mod library {
     use litemap::LiteMap;
-    use rcsim_protocol::{Model, Reply};
+    use rcsim_protocol::{Reply, Version};
 
     use super::functions::Registered;
     use super::run::{Compiled, REFUSAL};
@@ -91,7 +91,7 @@ mod library {
 
     pub(super) fn read(
         _: &[u8],
-        _: Model,
+        _: Version,
         _: super::memory::ScriptMemory,
     ) -> Result<(Compiled, LiteMap<String, Registered>), Reply> {
         Err(unknown_function())
@@ -101,7 +101,7 @@ mod library {
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use rcsim_protocol::{Command, Model, Reply};
+use rcsim_protocol::{Command, Reply, Version};
 use sha1_smol::Sha1;
 
 use crate::command_table::Declaration;
@@ -224,7 +224,7 @@ impl Server {
         let script = command.word(1).unwrap_or_default();
         // A bad shebang is ignored here: EVAL reports it later, in the words of the server version.
         let shebang = match declaration.name {
-            "eval" | "eval_ro" => Shebang::parse(script, Model::default()).ok(),
+            "eval" | "eval_ro" => Shebang::parse(script, Version::default()).ok(),
             "evalsha" | "evalsha_ro" => self.scripts.get(script).map(|script| script.shebang),
             "fcall" | "fcall_ro" => self.scripts.functions.flags(script),
             _ => None,

@@ -1,7 +1,7 @@
 //! The node as Lua code sees it: a function that answers requests, and the state that a script sets for itself.
 
 use mlua::{Lua, Result};
-use rcsim_protocol::{Command, Model, Reply};
+use rcsim_protocol::{Command, Reply, Version};
 
 use super::interpreter::stop;
 use super::libraries::Random;
@@ -10,7 +10,7 @@ use crate::data::execution::Reach;
 
 /// The connection between one execution of a script and its node.
 pub(super) struct NodeLink<'a> {
-    pub(super) version: Model,
+    pub(super) version: Version,
     /// `redis.setresp`: the RESP version of the replies that the script gets.
     pub(super) protocol: i64,
     /// `redis.set_repl`: the targets to which its writes are propagated.
@@ -23,7 +23,7 @@ pub(super) struct NodeLink<'a> {
 
 impl<'a> NodeLink<'a> {
     pub(super) fn new(
-        version: Model,
+        version: Version,
         random: Random,
         ask: &'a mut dyn FnMut(Request) -> Answer,
     ) -> NodeLink<'a> {

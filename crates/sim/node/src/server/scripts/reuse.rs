@@ -17,7 +17,7 @@ use std::fmt;
 use std::sync::Mutex;
 
 use mlua::Result;
-use rcsim_protocol::Model;
+use rcsim_protocol::Version;
 
 use super::interpreter::{CodeKind, Interpreter};
 
@@ -46,7 +46,7 @@ impl KeptInterpreters {
         &mut self.0.get_mut().expect("a mutex that is never locked is not poisoned")[kind as usize]
     }
 
-    pub(super) fn take(&mut self, kind: CodeKind, version: Model) -> Result<Box<Interpreter>> {
+    pub(super) fn take(&mut self, kind: CodeKind, version: Version) -> Result<Box<Interpreter>> {
         match self.entry_mut(kind).take().filter(|kept| kept.version == version) {
             Some(kept) => Ok(kept),
             None => Ok(Box::new(Interpreter::new(kind, version)?.without_collector(ROOM))),

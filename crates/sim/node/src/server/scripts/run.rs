@@ -3,7 +3,7 @@
 use std::cell::RefCell;
 
 use mlua::{Error, Lua, MultiValue, Scope, Table, Value};
-use rcsim_protocol::{Change, Command, Model, Reply};
+use rcsim_protocol::{Change, Command, Reply, Version};
 
 pub(crate) use super::interpreter::Compiled;
 use super::interpreter::{
@@ -227,7 +227,7 @@ fn call_or_error(lua: &Lua, link: &RefCell<NodeLink<'_>>, words: &MultiValue) ->
     }
 }
 
-fn to_command_argument(value: &Value, version: Model) -> Option<Vec<u8>> {
+fn to_command_argument(value: &Value, version: Version) -> Option<Vec<u8>> {
     match value {
         Value::String(text) => Some(text.as_bytes().to_vec()),
         Value::Integer(number) => Some(format_number_argument(*number as f64, version).into_bytes()),
@@ -237,7 +237,7 @@ fn to_command_argument(value: &Value, version: Model) -> Option<Vec<u8>> {
 }
 
 /// Formats a Lua number as a command argument.
-fn format_number_argument(number: f64, version: Model) -> String {
+fn format_number_argument(number: f64, version: Version) -> String {
     match () {
         () if number.is_nan() => "-nan".to_owned(),
         () if version.has(Change::ScoresAreShort) => float_text(number, version),

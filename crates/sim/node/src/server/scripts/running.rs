@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use rcsim_protocol::{Model, Reply, Slot, key_slot};
+use rcsim_protocol::{Reply, Slot, Version, key_slot};
 
 use super::clock::ScriptClock;
 use super::memory::ScriptMemory;
@@ -38,7 +38,7 @@ pub(super) enum Code {
 pub(crate) struct RunningScript {
     /// The client that called the script.
     pub(crate) connection: ConnectionId,
-    pub(super) version: Model,
+    pub(super) version: Version,
     pub(super) memory: ScriptMemory,
     /// Keeps the script's stack while it waits; `None`: the script is replayed after each wait.
     pub(super) stacks: Option<StackStore>,

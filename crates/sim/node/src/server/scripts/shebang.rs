@@ -2,7 +2,7 @@
 //! it is registered.
 
 use rcsim_protocol::Settings;
-use rcsim_protocol::{Change, Model, Reply};
+use rcsim_protocol::{Change, Reply, Version};
 
 use crate::command_table::flags::Flags;
 
@@ -19,7 +19,7 @@ pub(crate) struct Shebang {
 }
 
 impl Shebang {
-    pub(super) fn parse(script: &[u8], version: Model) -> Result<Shebang, Reply> {
+    pub(super) fn parse(script: &[u8], version: Version) -> Result<Shebang, Reply> {
         if !script.starts_with(b"#!") {
             return Ok(Shebang::default());
         }

@@ -3,7 +3,7 @@
 use std::cell::Cell;
 
 use mlua::{Lua, Result, Table, Value};
-use rcsim_protocol::{Change, Model, Reply};
+use rcsim_protocol::{Change, Reply, Version};
 
 use super::interpreter::{check_output, text_of};
 use super::memory::ScriptMemory;
@@ -72,7 +72,7 @@ pub(super) fn from_reply(lua: &Lua, reply: Reply, speaks_resp3: bool) -> Result<
 }
 
 /// Converts a script's return value to the client's reply.
-pub(super) fn to_reply(value: &Value, version: Model, memory: ScriptMemory) -> Reply {
+pub(super) fn to_reply(value: &Value, version: Version, memory: ScriptMemory) -> Reply {
     let size = Size { bytes: Cell::new(0), most: memory.output() };
     let reply = value_to_reply(value, 0, version, &size);
     check_output("a reply", size.bytes.get(), memory)
@@ -86,7 +86,7 @@ struct Size {
 }
 
 /// Converts a Lua value to a reply, adding its bytes to `size`. Stops once `size` is over the limit.
-fn value_to_reply(value: &Value, depth: usize, version: Model, size: &Size) -> Reply {
+fn value_to_reply(value: &Value, depth: usize, version: Version, size: &Size) -> Reply {
     if size.bytes.get() > size.most {
         return Reply::Null;
     }
@@ -110,7 +110,7 @@ fn truncate_to_integer(number: f64) -> i64 {
 }
 
 /// Converts a table by its special field (`err`, `ok`, `map` …), or else as an array up to the first nil.
-fn table_to_reply(table: &Table, depth: usize, version: Model, size: &Size) -> Reply {
+fn table_to_reply(table: &Table, depth: usize, version: Version, size: &Size) -> Reply {
     size.bytes.update(|it| it + TABLE_OVERHEAD);
     let inner = |value: &Value| value_to_reply(value, depth, version, size);
     let field = |name: &str| {
@@ -152,7 +152,7 @@ fn table_to_reply(table: &Table, depth: usize, version: Model, size: &Size) -> R
     Reply::Array(items.map(|item| inner(&item)).collect())
 }
 
-fn double_to_reply(number: f64, version: Model) -> Reply {
+fn double_to_reply(number: f64, version: Version) -> Reply {
     let is_short = version.has(Change::ScoresAreShort);
     let text = if is_short { float_text(number, version) } else { format_17g(number) };
     Reply::Double(text.into())

@@ -9,7 +9,7 @@ use rcsim_devices::{ConnId, Disk, End};
 use rcsim_engine::{Nanos, Span};
 use rcsim_node::{Boot, ConfigFileAccess, Context, LongRunning, Node, Standalone};
 use rcsim_observe::{Event, Place};
-use rcsim_protocol::{Model, NodeId, NodeIx, Offset, ReplicationId};
+use rcsim_protocol::{NodeId, NodeIx, Offset, ReplicationId, Version};
 use rcsim_scenario::{ConfigFile, StandaloneRole};
 
 use super::link_queues::LinkQueues;
@@ -166,7 +166,7 @@ impl ModelProcess {
         conn: ConnId,
         remote: SocketAddr,
         listening_port: u16,
-        identity: Option<(NodeId, Model)>,
+        identity: Option<(NodeId, Version)>,
     ) -> SocketUse {
         let client = self.sockets.add_client(conn);
         self.node.boot_with_synced_replica(client, remote, listening_port);

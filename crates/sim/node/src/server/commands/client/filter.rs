@@ -5,7 +5,7 @@
 use std::net::SocketAddr;
 
 use litemap::LiteMap;
-use rcsim_protocol::{Change, Command, Model, Reply};
+use rcsim_protocol::{Change, Command, Reply, Version};
 
 use super::Class;
 use crate::context::Clock;
@@ -53,7 +53,7 @@ pub(super) struct ClientFilter {
 }
 
 /// Whether a version has a filter option, given in upper case.
-fn has_option(version: Model, option: &str) -> bool {
+fn has_option(version: Version, option: &str) -> bool {
     match option {
         "ID" | "TYPE" | "USER" | "ADDR" | "LADDR" => true,
         "MAXAGE" => version.has(Change::ClientsAreKilledByAge),

@@ -19,7 +19,7 @@ mod tracking;
 mod unblock;
 
 use rcsim_observe::Reconfiguration;
-use rcsim_protocol::{Change, Command, Model, Reply};
+use rcsim_protocol::{Change, Command, Reply, Version};
 
 pub(crate) use self::claims::LibraryInfo;
 
@@ -84,7 +84,7 @@ pub(super) enum Class {
 }
 
 impl Class {
-    fn parse(command: &Command, index: usize, version: Model) -> Result<Class, Reply> {
+    fn parse(command: &Command, index: usize, version: Version) -> Result<Class, Reply> {
         if command.is(index, "primary") && version.has(Change::ClientFiltersAreShared) {
             return Ok(Class::Master);
         }

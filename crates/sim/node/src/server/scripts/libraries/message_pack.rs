@@ -1,7 +1,7 @@
 //! The Lua library `cmsgpack`: MessagePack encoding and decoding.
 
 use mlua::{Error, Lua, MultiValue, Result, Table, Value};
-use rcsim_protocol::{Change, Model};
+use rcsim_protocol::{Change, Version};
 
 use super::add;
 use super::arguments::{LuaArguments, array_index, as_number, truncate};
@@ -11,7 +11,7 @@ use crate::server::scripts::memory::ScriptMemory;
 /// Tables nested deeper than this are packed as nil.
 const DEEPEST: usize = 16;
 
-pub(super) fn library(lua: &Lua, version: Model) -> Result<Table> {
+pub(super) fn library(lua: &Lua, version: Version) -> Result<Table> {
     let pack = lua.create_table()?;
     add(lua, &pack, "pack", |given| {
         if given.len() == 0 {

@@ -28,7 +28,7 @@ mod structures;
 mod wide_integers;
 
 use mlua::{Lua, MultiValue, Result, Table};
-use rcsim_protocol::{Change, Model};
+use rcsim_protocol::{Change, Version};
 
 use super::interpreter::{count_steps, is_too_large, memory_of, read_clock};
 use arguments::LuaArguments;
@@ -44,7 +44,11 @@ pub(super) use wide_integers::widen_integers;
 const CODED_BYTES_PER_STEP: u64 = 2;
 
 /// Creates the libraries that need no access to the node.
-pub(super) fn create_helper_libraries(lua: &Lua, json: &SharedJsonSettings, version: Model) -> Result<Table> {
+pub(super) fn create_helper_libraries(
+    lua: &Lua,
+    json: &SharedJsonSettings,
+    version: Version,
+) -> Result<Table> {
     let libraries = lua.create_table()?;
     libraries.raw_set("bit", bits::library(lua)?)?;
     libraries.raw_set("cjson", json_text::library(lua, json)?)?;

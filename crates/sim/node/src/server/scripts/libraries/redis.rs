@@ -3,7 +3,7 @@
 use std::cell::RefCell;
 
 use mlua::{Lua, MultiValue, Result, Scope, Table, Value};
-use rcsim_protocol::{Change, Command, Model, Reply};
+use rcsim_protocol::{Change, Command, Reply, Version};
 use sha1_smol::Sha1;
 
 use super::add;
@@ -22,7 +22,7 @@ const REPL_ALL: i64 = 3;
 /// The names of the levels of `redis.log`; the index is the level's value.
 const LEVELS: [&str; 4] = ["LOG_DEBUG", "LOG_VERBOSE", "LOG_NOTICE", "LOG_WARNING"];
 
-pub(in crate::server::scripts) fn redis(lua: &Lua, version: Model) -> Result<Table> {
+pub(in crate::server::scripts) fn redis(lua: &Lua, version: Version) -> Result<Table> {
     let redis = lua.create_table()?;
     for (level, name) in LEVELS.into_iter().enumerate() {
         redis.raw_set(name, level)?;
