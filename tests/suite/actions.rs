@@ -1,8 +1,8 @@
-//! Actions and origins that the released types have no variant or field for.
+//! Sessions and later actions, and the keys that belong to an entry beside its action.
 
 use rcsim_observe::{Summary, Verdict};
 use rcsim_runner::Options;
-use rcsim_scenario::{ActionKind, Origin, Plan, Scenario, Span};
+use rcsim_scenario::{ActionKind, Origin, Plan, Scenario, Session, Span};
 use serde_json::{Value, json};
 
 use crate::committed::parse;
@@ -34,19 +34,22 @@ fn a_session_keeps_its_transaction_open_for_a_later_entry() {
 
 #[test]
 fn both_spellings_of_a_session_give_one_action_and_only_the_older_reads_the_name() {
-    let plan = Plan::of(&scenario(
+    let scenario = scenario(
         r#"
         { "at": "0s", "command": { "node": "n1", "argv": ["session:random-a", "PING"] } },
         { "at": "0s", "session": { "node": "n1", "name": "random-a", "commands": ["PING"], "tracked": false } },
         { "at": "0s", "session": { "node": "n1", "name": "random-a", "commands": ["PING"] } }"#,
-    ));
-    assert_eq!(plan[0].action, plan[1].action);
-    assert_ne!(plan[1].action, plan[2].action);
+    );
+    let sessions = Vec::from_iter(scenario.timeline.iter().filter_map(|entry| entry.action.session()));
+    assert_eq!(Session { is_spelled_as_command: false, ..sessions[0].clone() }, *sessions[1]);
+    assert_ne!(sessions[1], sessions[2]);
+    assert_eq!(scenario.timeline[0].kind(), ActionKind::Command);
 }
 
 #[test]
-fn the_library_executes_each_extension() {
-    for kind in ActionKind::ALL.into_iter().filter(|kind| kind.is_extension() && !kind.needs_request()) {
+fn the_library_executes_each_later_action() {
+    for kind in ActionKind::ALL.into_iter().filter(|kind| *kind > ActionKind::Check && !kind.needs_request())
+    {
         let example = serde_json::from_str(kind.help().example).expect("it is JSON");
         let entry = Scenario::named("x").entry_at(Span::ZERO, example, &rcsim_runner::vocabulary());
         if kind == ActionKind::Exec {
@@ -61,7 +64,7 @@ fn the_library_executes_each_extension() {
 }
 
 #[test]
-fn the_word_of_an_extension_stays_usable_as_an_id() {
+fn the_word_of_a_later_action_stays_usable_as_an_id() {
     let text = r#"{ "name": "x", "until": "1s", "timeline": [{ "at": "100ms", "id": "session", "crash": "n4" }],
         "expect": [{ "eventually": "cluster-ok", "within": "100ms", "of": "session" }] }"#;
     assert_eq!(rcsim_runner::run(&parse(text, "x.json"), &Options::seeded(1)).verdict, Verdict::Passed);
@@ -106,8 +109,10 @@ fn an_entry_keeps_its_origin_and_its_options_under_any_name() {
                {{ "at": "0s", "restart": "n3", "settings": {{ "appendonly": "yes" }}, {common} }}"#
         ));
         let facts = |scenario: &Scenario| {
-            let entries = Plan::of(scenario).to_vec().into_iter();
-            Vec::from_iter(entries.map(|it| (it.origin, it.aim, it.restart_change, it.predecessors)))
+            let entries = scenario.timeline.iter().cloned().zip(Plan::of(scenario).predecessors_from(0));
+            Vec::from_iter(
+                entries.map(|(it, predecessors)| (it.origin, it.aim, it.restart_change, predecessors)),
+            )
         };
         let before = facts(&scenario);
         assert!(before.iter().all(|it| (it.0 == Origin::User) == origin.contains("user")));
@@ -117,7 +122,7 @@ fn an_entry_keeps_its_origin_and_its_options_under_any_name() {
 }
 
 #[test]
-fn the_decoded_entries_of_a_scenario_encode_to_the_same_scenario() {
+fn a_timeline_keeps_all_its_keys_in_another_scenario() {
     let original = scenario(
         r#"{ "at": "100ms", "crash": "n1", "child": true },
         { "at": "200ms", "stop": "n2", "for": "100ms", "origin": "nemesis" },
@@ -127,10 +132,8 @@ fn the_decoded_entries_of_a_scenario_encode_to_the_same_scenario() {
         { "when": { "command": "GET", "key": "k" }, "lose-reply": true, "must-fire": false }"#,
     );
     let mut copy = scenario("");
-    for entry in Plan::of(&original).iter() {
-        copy.push_planned(entry.clone());
-    }
-    assert_eq!(copy, original);
+    copy.timeline.clone_from(&original.timeline);
+    assert_eq!(copy.to_json(), original.to_json());
 }
 
 #[test]
@@ -145,7 +148,8 @@ fn a_plan_from_before_the_key_origin_gets_the_same_origins() {
             origins
                 .push(entry.as_object_mut().and_then(|it| it.shift_remove("origin")).expect("it is drawn"));
         }
-        assert_eq!(parse(&old.to_string(), "old.json").cluster.origins, plan.cluster.origins, "seed {seed}");
+        let origins_of = |plan: Scenario| Vec::from_iter(plan.timeline.into_iter().map(|entry| entry.origin));
+        assert_eq!(origins_of(parse(&old.to_string(), "old.json")), origins_of(plan), "seed {seed}");
     }
     assert!(origins.contains(&json!("nemesis")) && origins.iter().any(Value::is_object));
 }

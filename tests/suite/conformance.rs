@@ -38,7 +38,7 @@ impl Console {
         let when = When::At(Span::from_millis(self.at_ms));
         self.asked += 1;
         let id = format!("console-{}", self.asked);
-        self.scenario.timeline.push(Entry { id, when, must_fire: true, action });
+        self.scenario.timeline.push(Entry::new(id, when, action));
         self.at_ms += self.pause_ms;
     }
 

@@ -39,7 +39,7 @@ fn drawn_scenarios_are_valid_and_use_every_kind_of_fault() {
     let kinds: BTreeSet<ActionKind> = drawn.map(|entry| entry.action.kind()).collect();
     let unused: Vec<_> = ActionKind::ALL
         .into_iter()
-        .filter(|kind| kind.is_fault() && !kind.is_extension() && !kinds.contains(kind))
+        .filter(|kind| kind.is_fault() && *kind < ActionKind::Check && !kinds.contains(kind))
         .collect();
     assert_eq!(unused, []);
 }

@@ -3,10 +3,8 @@
 //!
 //! The nodes themselves refuse the commands that would announce another machine, whoever sends them ([`Served`]).
 
-use std::collections::BTreeMap;
-
 use rcsim_protocol::served::Served;
-use rcsim_scenario::{Action, Address, Entry, NodeOverride, RestartChange, Scenario};
+use rcsim_scenario::{Action, Address, Entry, NodeOverride, Scenario};
 
 use crate::GatewayError;
 use crate::announcement::bus_port;
@@ -29,34 +27,31 @@ pub(crate) fn check_scenario(scenario: &Scenario, served: &Served) -> Result<(),
             return refuse(node.name.clone());
         }
     }
-    match first_stray_setting(&scenario.cluster.restart_changes, served) {
+    match first_stray_setting(&scenario.timeline, served) {
         Some((id, key)) => refuse(format!("a node, by \"{key}\" in the entry {id},")),
         None => Ok(()),
     }
 }
 
 /// The first setting with which a restarted node would send clients past the gateway, after the id of its entry.
-pub(crate) fn first_stray_setting<'a>(
-    changes: &'a BTreeMap<String, RestartChange>,
-    served: &Served,
-) -> Option<(&'a str, &'a str)> {
-    changes.iter().find_map(|(id, change)| {
-        let mut settings = change.settings.iter();
+pub(crate) fn first_stray_setting<'a>(entries: &'a [Entry], served: &Served) -> Option<(&'a str, &'a str)> {
+    entries.iter().find_map(|entry| {
+        let mut settings = entry.restart_change.settings.iter();
         let (name, _) =
             settings.find(|(name, value)| served.leads_outside(name, value) || sets_port(name))?;
-        Some((id.as_str(), name.as_str()))
+        Some((entry.id.as_str(), name.as_str()))
     })
 }
 
 /// Whether one of these entries restarts a node at another address.
-pub(crate) fn moves_nodes(entries: &[Entry], changes: &BTreeMap<String, RestartChange>) -> bool {
+pub(crate) fn moves_nodes(entries: &[Entry]) -> bool {
     let is_move = |entry: &Entry| {
         matches!(
             entry.action,
             Action::Restart { address: Address::New, .. } | Action::Upgrade { address: Address::New, .. }
         )
     };
-    entries.iter().any(is_move) || changes.values().any(|change| change.old_address_of.is_some())
+    entries.iter().any(|entry| is_move(entry) || entry.restart_change.old_address_of.is_some())
 }
 
 /// The scenario with its nodes at their ports, so that redirections lead clients there.

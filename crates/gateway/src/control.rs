@@ -6,7 +6,7 @@ use rcsim_observe::summary::NodeSummary;
 use rcsim_observe::{ActionSubject, Place, Process, WorldView};
 use rcsim_protocol::served::Served;
 use rcsim_protocol::{Reply, SharedSort};
-use rcsim_scenario::{Action, Addition, RolloutOrder, Span, Target, Vocabulary, When};
+use rcsim_scenario::{Action, Entry, RolloutOrder, Span, Target, Vocabulary, When};
 use serde_json::{Map, Value, json};
 
 use crate::addresses::{first_stray_setting, moves_nodes};
@@ -232,26 +232,24 @@ impl Gateway {
     }
 
     /// Reads a timeline entry, and checks that it is possible here.
-    pub(crate) fn read_entry(&self, entry: &OrderedEntry, defaults: Defaults) -> Result<Addition, String> {
+    pub(crate) fn read_entry(&self, entry: &OrderedEntry, defaults: Defaults) -> Result<Vec<Entry>, String> {
         let vocabulary =
             Vocabulary { real_servers: self.real_servers.is_some(), ..rcsim_runner::vocabulary() };
         let all_nodes = entry.is_rollout().then(|| self.ports().map(|(name, _)| name.to_owned()).collect());
         let json = entry.to_json(Defaults { all_nodes, ..defaults });
         let addition = self.scenario.addition_at(self.simulation.now(), json, &vocabulary)?;
-        if let Some((_, key)) =
-            first_stray_setting(&addition.restart_changes, &Served::at(self.ports.simulated_ip()))
-        {
+        if let Some((_, key)) = first_stray_setting(&addition, &Served::at(self.ports.simulated_ip())) {
             return Err(format!(
                 "real clients would be sent past the gateway or to another machine; leave out \"{key}\""
             ));
         }
-        if self.real_servers.is_some() && moves_nodes(&addition.entries, &addition.restart_changes) {
+        if self.real_servers.is_some() && moves_nodes(&addition) {
             return Err(
                 "with --bus nodes keep their addresses; leave out \"address\" and \"old-address-of\""
                     .to_owned(),
             );
         }
-        for action in addition.entries.iter().map(|entry| &entry.action) {
+        for action in addition.iter().map(|entry| &entry.action) {
             self.simulation.check_real_servers_of(action)?;
             let mut removed =
                 self.places().filter(|it| self.simulation.is_removed(*it)).map(|it| self.name_of(it));
@@ -281,7 +279,7 @@ impl Gateway {
     /// Adds a timeline entry, which acts now unless it has a `when`.
     pub(crate) fn add_entry(&mut self, mut entry: OrderedEntry) -> Result<Started, String> {
         let first_reading = self.read_entry(&entry, Defaults::default())?;
-        let first = &first_reading.entries[0];
+        let first = &first_reading[0];
         let word = if entry.is_rollout() { "rollout" } else { first.action.kind().word() };
         let id = Some(self.simulation.next_entry_id(word));
         // Its only effect may be on connects, which the operating system handles unseen.
@@ -296,7 +294,7 @@ impl Gateway {
         }
         let defaults = Defaults { id, must_fire: acts_unseen.then_some(false), ..Defaults::default() };
         let addition = self.read_entry(&entry, defaults)?;
-        let id = addition.entries[0].id.clone();
+        let id = addition[0].id.clone();
         let acts_now = matches!(first.when, When::At(_));
         let exit = match first.action.program() {
             Some(program) if acts_now => program.exit,
@@ -306,7 +304,7 @@ impl Gateway {
         if let Some(servers) = &mut self.real_servers {
             servers.collect_warnings(&mut self.simulation);
         }
-        self.moves_nodes |= moves_nodes(&addition.entries, &addition.restart_changes);
+        self.moves_nodes |= moves_nodes(&addition);
         self.offer_ports()?;
         let before = self.processes();
         self.timed_orders.note_fault(&self.simulation);
@@ -320,7 +318,7 @@ impl Gateway {
         Ok(match exit {
             Some(status) => Started::until_end_of(id, status.into()),
             None if !warnings.is_empty() => Started::with_remark(warnings.join("; ")),
-            None if acts_now && first_reading.entries.len() == 1 => {
+            None if acts_now && first_reading.len() == 1 => {
                 self.remark(&before).map(Started::with_remark).unwrap_or_default()
             }
             None => Started::default(),
@@ -328,8 +326,8 @@ impl Gateway {
     }
 
     /// The nodes of a rollout with the present masters last. The scenario only knows the roles at time 0.
-    fn replicas_first(&self, rollout: &Addition) -> Vec<String> {
-        let stopped = rollout.entries.iter().filter_map(|entry| match &entry.action {
+    fn replicas_first(&self, rollout: &[Entry]) -> Vec<String> {
+        let stopped = rollout.iter().filter_map(|entry| match &entry.action {
             Action::Stop { who: Target::Node(name), .. } => Some(name.clone()),
             _ => None,
         });

@@ -1,10 +1,8 @@
 //! Orders that add and remove nodes and shards. An added node is the scenario's next extra node: `e1`, `e2` and so on.
 
-use std::collections::BTreeMap;
-
 use rcsim_observe::{NodeView, Place, Process, WorldView};
 use rcsim_protocol::NodeIx;
-use rcsim_scenario::{Action, Addition, Awaited, END_OF, Entry, NodeOverride, Span, Target, When};
+use rcsim_scenario::{Action, Awaited, Entry, NodeOverride, Predecessor, Span, Target, When};
 
 use crate::Gateway;
 use crate::addresses::place_node;
@@ -114,18 +112,13 @@ impl Gateway {
         }
         nodes.iter().for_each(|place| self.simulation.mark_as_removed(*place));
         let who = Target::List(nodes.iter().map(|it| Target::Node(self.name_of(*it).to_owned())).collect());
-        let entry = |step: &str, when, action| Entry {
-            id: format!("{program}-{step}"),
-            when,
-            action,
-            must_fire: false,
-        };
+        let entry =
+            |step: &str, when, action| Entry::new(format!("{program}-{step}"), when, action).optional();
         let stop = entry("stop", When::At(self.simulation.now()), Action::Stop { who, grace: STOP_GRACE });
-        let since = vec![format!("{END_OF}{}", stop.id)];
+        let since = vec![Predecessor::end_of(&stop.id)];
         let stopped = When::Following { since, awaits: Awaited::Nothing, within: None, after: Span::ZERO };
         let entries = vec![stop, entry("done", stopped, Action::Check(Vec::new()))];
-        let addition = Addition { entries, restart_changes: BTreeMap::new(), aims: BTreeMap::new() };
-        self.troubles.extend(self.simulation.add_entries(addition).err());
+        self.troubles.extend(self.simulation.add_entries(entries).err());
     }
 
     fn start_removal(

@@ -177,7 +177,7 @@ impl Gateway {
     pub(crate) fn nodes_of(&self, targets: &[Selector]) -> Result<Vec<String>, String> {
         let entry = OrderedEntry::on_nodes(ActionKind::Restart, targets.to_vec());
         let addition = self.read_entry(&entry, Defaults::default())?;
-        let targets = addition.entries.iter().flat_map(|entry| entry.action.targets());
+        let targets = addition.iter().flat_map(|entry| entry.action.targets());
         Ok(targets.flat_map(|target| self.simulation.nodes_of(target)).collect())
     }
 }

@@ -124,7 +124,7 @@ impl Gateway {
         if self.ports.are_mapped() || self.moves_nodes {
             return Err(GatewayError::OwnAddress { node: "a node with an open bus".to_owned() });
         }
-        if self.origin.scenario.data().is_some()
+        if self.origin.scenario.data.is_some()
             && let Some((node, address)) = self.node_addresses().into_iter().next()
         {
             // `GatewayError` is released, and can get no further variant.
@@ -208,7 +208,7 @@ impl Gateway {
         for entry in self.scenario.timeline.iter().filter(|entry| matches!(entry.action, Action::Heal)) {
             self.connection_faults.await_heal(entry.id.clone());
         }
-        self.moves_nodes = moves_nodes(&self.scenario.timeline, &self.scenario.cluster.restart_changes);
+        self.moves_nodes = moves_nodes(&self.scenario.timeline);
         self.keep_offering_ports();
         self.update_ports();
     }
@@ -293,5 +293,5 @@ fn terminal_entry(name: &str) -> Entry {
     let terminal = name.to_owned();
     let line = CommandLine::from_words(&[]);
     let action = Action::Cli { terminal, line, typed: Vec::new(), exit: None, prints: Vec::new() };
-    Entry { id: name.to_owned(), when: When::At(Span::ZERO), action, must_fire: false }
+    Entry::new(name.to_owned(), When::At(Span::ZERO), action).optional()
 }

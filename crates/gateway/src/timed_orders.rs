@@ -174,9 +174,9 @@ fn event_count(name: &str, simulation: &Simulation) -> u64 {
 
 /// The restart that the key `for` adds to an entry. Its id alone proves nothing, because users choose ids too.
 fn restart_of<'p>(id: &str, plan: &'p Plan) -> Option<&'p str> {
-    let restart = plan.entry(&format!("{id}-restart")).filter(|it| it.kind == ActionKind::Restart)?;
+    let restart = plan.entry(&format!("{id}-restart")).filter(|it| it.kind() == ActionKind::Restart)?;
     let ends_process =
-        matches!(plan.entry(id)?.kind, ActionKind::Crash | ActionKind::Stop | ActionKind::PowerOff);
+        matches!(plan.entry(id)?.kind(), ActionKind::Crash | ActionKind::Stop | ActionKind::PowerOff);
     ends_process.then_some(restart.id.as_str())
 }
 

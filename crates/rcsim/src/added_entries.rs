@@ -1,6 +1,6 @@
 //! Timeline entries that are added during a run, and that may wait for events or for each other.
 
-use rcsim_scenario::{Addition, Plan, Target};
+use rcsim_scenario::{Entry, Plan, Target};
 
 use crate::Simulation;
 
@@ -10,8 +10,8 @@ impl Simulation {
     ///
     /// # Errors
     /// One of their ids is taken.
-    pub fn add_entries(&mut self, addition: Addition) -> Result<(), String> {
-        self.run.act(|world, schedule| world.add_entries(addition, schedule))
+    pub fn add_entries(&mut self, entries: Vec<Entry>) -> Result<(), String> {
+        self.run.act(|world, schedule| world.add_entries(entries, schedule))
     }
 
     /// The id that the next action with this word gets, such as `crash-2` for `crash`.

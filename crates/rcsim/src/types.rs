@@ -42,12 +42,14 @@ pub use rcsim_protocol::{
 };
 pub use rcsim_runner::{Keep, KnownWeaknesses};
 pub use rcsim_scenario::{
-    ActionKind, Addition, Aim, Anchor, Answer, Argument, AuditDemand, AuditShutdown, Awaited, Bandwidth,
-    Budget, ClockSpec, Cluster, Code, Colour, ConfigFile, Diagnostic, Diagnostics, DiskSpec, Edge, Extension,
-    FaultRef, FaultUnit, FsyncFault, LessonStep, LivenessProbe, LogMoment, Member, MemberRole, MessageAim,
-    Moment, Nemesis, NemesisFault, NetworkSpec, NodeOverride, NodeRole, OpenQuote, Ppm, ProbeCheck,
-    ProcessSpec, ProgramSpec, PublishedPort, QuantityError, Question, ReplyPattern, RestartChange, RunEnd,
-    Script, ScriptError, Session, Severity, Shift, SlotRange, SlotRef, Variable, Vocabulary, Wire, Zones,
+    ActionKind, Aim, Anchor, Answer, Argument, AuditDemand, AuditShutdown, Awaited, Bandwidth, BigKey,
+    Budget, ClockSpec, Cluster, Code, Colour, ConfigFile, DataRates, DataSpec, Diagnostic, Diagnostics,
+    DiskSpec, Edge, Exercise, FailoverOption, FaultRef, FaultUnit, FsyncFault, LearnerAction, LessonStep,
+    LivenessProbe, LogMoment, LostWrites, Member, MemberRole, MessageAim, Moment, Nemesis, NemesisFault,
+    NetworkSpec, NodeOverride, NodeRole, OpenQuote, Origin, Ppm, Predecessor, ProbeCheck, ProcessSpec,
+    ProgramSpec, PublishedPort, QuantityError, Question, ReplyPattern, RequestFilter, RequestMoment,
+    RestartChange, RunEnd, Script, ScriptError, Session, Severity, ShardData, Shift, Size, SlotRange,
+    SlotRef, Variable, Vocabulary, Wire, Zones,
 };
 
 /// The syntax tree of a [`Script`].

@@ -119,7 +119,7 @@ impl Sim {
     }
 
     pub(crate) fn new(context: Rc<Context>, case: &Case, time_limit: Duration, panics: PanicLog) -> Sim {
-        let known_names = case.scenario.hosts();
+        let known_names = case.scenario.hosts.clone();
         let seed = case.seed;
         Sim { context, hosts: Vec::new(), known_names, seed, time_limit, panics, now_ms: 0, problem: None }
     }
@@ -248,7 +248,7 @@ fn active_network_fault(cluster: &Simulation) -> Option<String> {
     }
     let kinds = [ActionKind::Partition, ActionKind::Cut, ActionKind::Network].map(|kind| kind.word());
     let mut active = active.into_iter().filter_map(|number| faults.get(number as usize));
-    let is_at_request = |id: &str| cluster.plan().iter().any(|it| it.id == id && it.request.is_some());
+    let is_at_request = |id: &str| cluster.plan().iter().any(|it| it.id == id && it.when.request().is_some());
     active
         .find(|fault| kinds.contains(&fault.kind.as_str()) && !is_at_request(&fault.id))
         .map(|fault| fault.id.clone())

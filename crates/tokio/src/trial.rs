@@ -117,8 +117,7 @@ fn run_and_judge(case: &Case, sim: &mut Sim, panics: &PanicLog, body: Body<'_>) 
 }
 
 fn check_hosts(case: &Case, hosts: &[Host]) -> Result<(), Problem> {
-    if let Some(name) = case.scenario.hosts().iter().find(|name| hosts.iter().all(|host| host.name != **name))
-    {
+    if let Some(name) = case.scenario.hosts.iter().find(|name| hosts.iter().all(|host| host.name != **name)) {
         return Err(not_judged(format_args!(
             "the case names a host {name:?}, which the test does not start"
         )));

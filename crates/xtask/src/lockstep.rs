@@ -161,7 +161,7 @@ fn record_run(
 
 /// Compares each transcript with the model of the binary's version, `without` these safeguards.
 fn compare_all(binary: &dyn Binary, transcripts: &[Transcript], without: RuleSet) -> Vec<ProcessComparison> {
-    let behaviour = Behaviour { version: rcsim_runner::closest_version(binary).into(), without };
+    let behaviour = Behaviour { version: rcsim_runner::closest_version(binary), without };
     let release = Release::closest_to_server(&binary.identity().product, &binary.identity().release);
     transcripts.iter().map(|transcript| replay::compare(transcript, behaviour, release)).collect()
 }

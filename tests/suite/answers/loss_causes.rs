@@ -10,6 +10,7 @@ use rcsim_observe::reason::{
 use rcsim_observe::{LossCause, OperationKind};
 use rcsim_protocol::NodeIx;
 use rcsim_runner::Keep;
+use rcsim_scenario::Entry;
 
 /// Checks a run that has kept all records and its operations. `scenario` is its plan, with all faults in the timeline.
 pub(super) fn check(scenario: &Scenario, run: &Summary) -> Result<(), String> {
@@ -324,7 +325,7 @@ impl<'a> LostWrite<'a> {
         cluster.settings.iter().chain(cluster.nodes.iter().flat_map(|it| &it.settings)).any(is_on)
             || self.run.faults.iter().flat_map(|it| &it.says).any(|it| it.contains("appendonly yes"))
             || self.loads().contains(&Some(DataSource::Log))
-            || self.scenario.cluster.restart_changes.iter().any(|(id, change)| {
+            || self.scenario.timeline.iter().any(|Entry { id, restart_change: change, .. }| {
                 let is_earlier = |at_ns: &u64| {
                     self.since_write()
                         .any(|it| is_end(&it.event) && it.at_ns > *at_ns && self.is_holder(it.place))

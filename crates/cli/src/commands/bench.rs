@@ -194,7 +194,7 @@ fn plain_failover() -> Scenario {
     scenario.cluster.settings = vec![("cluster-node-timeout".to_owned(), "5000".to_owned())];
     let when = When::At(Span::from_secs(10));
     let action = Action::Crash(Target::Node("n1".to_owned()));
-    scenario.timeline.push(Entry { id: "crash".to_owned(), when, action, must_fire: true });
+    scenario.timeline.push(Entry::new("crash".to_owned(), when, action));
     scenario.until = Span::from_secs(30);
     scenario
 }

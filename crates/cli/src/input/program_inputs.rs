@@ -5,7 +5,7 @@ use std::sync::{Arc, OnceLock};
 
 use rcsim_explore::ProgramRecord;
 use rcsim_processes::{Dependency, Launcher};
-use rcsim_scenario::{Extension, Plan, PlannedAction, Scenario, Variable};
+use rcsim_scenario::{Action, Plan, Scenario, Variable};
 
 use crate::exit::CommandError;
 use crate::output::terminal::Terminal;
@@ -83,9 +83,7 @@ pub(super) fn inherited(scenario: &Scenario) -> Vec<String> {
 pub(super) fn programs(scenario: &Scenario) -> Vec<(Vec<String>, Vec<Variable>)> {
     let plan = Plan::of(scenario);
     Vec::from_iter(plan.iter().filter_map(|entry| match &entry.action {
-        PlannedAction::Extension(Extension::Exec { words, variables, .. }) => {
-            Some((words.clone(), variables.clone()))
-        }
+        Action::Exec { words, variables, .. } => Some((words.clone(), variables.clone())),
         _ => None,
     }))
 }

@@ -3,7 +3,7 @@
 mod default_faults;
 mod local_cluster;
 
-use rcsim_scenario::{ActionKind, Extension, Plan, PlannedAction, Scenario, Span, Variable};
+use rcsim_scenario::{Action, ActionKind, Plan, Scenario, Span, Variable};
 use serde_json::{Value, json};
 
 use crate::exit::CommandError;
@@ -131,7 +131,7 @@ pub(crate) fn variant(
 fn entry_on_host(source: &ScenarioSource) -> Option<(String, Vec<Variable>)> {
     let scenario = crate::input::source::diagnosed(source, &rcsim_runner::vocabulary(), &[]).0?;
     Plan::of(&scenario).iter().find_map(|entry| match &entry.action {
-        PlannedAction::Extension(Extension::Exec { terminal, variables, .. }) if terminal == HOST => {
+        Action::Exec { terminal, variables, .. } if terminal == HOST => {
             Some((entry.id.clone(), variables.clone()))
         }
         _ => None,

@@ -34,7 +34,7 @@ impl KeptFiles {
     /// Creates the folder, and collects the files of the programs that start from now on.
     pub(crate) fn collect(folder: &Path, scenario: &Scenario) -> Result<KeptFiles, CommandError> {
         let plan = Plan::of(scenario);
-        let programs = plan.iter().filter(|entry| entry.kind == ActionKind::Exec);
+        let programs = plan.iter().filter(|entry| entry.kind() == ActionKind::Exec);
         let hosts = BTreeSet::from_iter(programs.filter_map(|entry| Some(entry.program()?.terminal)));
         if hosts.is_empty() {
             return Err(CommandError::Message(

@@ -4,7 +4,7 @@ use std::fmt;
 use std::str::FromStr;
 
 use rcsim_observe::event_names;
-use rcsim_scenario::{END_OF, State, nearest};
+use rcsim_scenario::{Edge, State, nearest};
 
 /// What a client can wait for.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -27,7 +27,7 @@ impl FromStr for Goal {
     type Err = String;
 
     fn from_str(word: &str) -> Result<Goal, String> {
-        if let Some(id) = word.strip_prefix(END_OF) {
+        if let (Edge::End, id) = Edge::split(word) {
             return Ok(Goal::End { id: id.to_owned(), status: 0, wants_output: true });
         }
         let word = word.to_ascii_lowercase();
@@ -52,7 +52,7 @@ impl fmt::Display for Goal {
         match self {
             Goal::Event(name) => f.write_str(name),
             Goal::State(state) => f.write_str(state.word()),
-            Goal::End { id, .. } => write!(f, "{END_OF}{id}"),
+            Goal::End { id, .. } => write!(f, "{}{id}", Edge::End.prefix()),
         }
     }
 }

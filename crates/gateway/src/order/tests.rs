@@ -72,7 +72,9 @@ fn every_order_of_every_situation_can_be_read() {
 #[test]
 fn every_later_action_is_an_order_without_a_row() {
     let mut gateway = gateway();
-    for kind in ActionKind::ALL.into_iter().filter(|kind| kind.is_extension() && *kind != ActionKind::Exec) {
+    for kind in
+        ActionKind::ALL.into_iter().filter(|kind| *kind > ActionKind::Check && *kind != ActionKind::Exec)
+    {
         let mut example: Value = serde_json::from_str(kind.help().example).expect("it is JSON");
         example.as_object_mut().expect("an entry").remove("at");
         gateway.order(&example.to_string()).expect("the example is valid");

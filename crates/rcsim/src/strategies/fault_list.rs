@@ -93,5 +93,5 @@ impl FaultList {
 fn entry_in(scenario: &Scenario, when: When, action: Action) -> Entry {
     let mut ids = (scenario.timeline.len() + 1..).map(|number| format!("{}-{number}", action.kind().word()));
     let id = ids.find(|id| scenario.timeline.iter().all(|entry| entry.id != *id));
-    Entry { id: id.expect("there are more numbers than entries"), when, must_fire: false, action }
+    Entry::new(id.expect("there are more numbers than entries"), when, action).optional()
 }

@@ -114,7 +114,7 @@ impl HostFault {
     }
 }
 
-/// The released [`Family`] cannot grow.
+/// A [`Family`], or a fault that only some strategies have.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
     Of(Family),

@@ -1,7 +1,7 @@
 //! How long an application can feel a fault.
 
 use rcsim_protocol::Settings;
-use rcsim_scenario::{Action, ActionKind, Entry, RequestFilter, Scenario, Span, Target, When, setting_value};
+use rcsim_scenario::{Action, ActionKind, Entry, Scenario, Span, Target, When, setting_value};
 
 use super::fault_list::QUIET_MS;
 use crate::Simulation;
@@ -18,7 +18,7 @@ impl Simulation {
     pub fn settle_end_of_faults(&mut self) -> Span {
         let scenario = self.run.world().scenario();
         let end = |entry: &Entry| {
-            RequestFilter::of(&entry.when)?;
+            entry.when.request()?;
             let start_ns = *self.faults().iter().find(|it| it.id == entry.id)?.started_ns.first()?;
             Some(Span::from_millis(start_ns / 1_000_000 + felt_ms(entry, scenario) + QUIET_MS))
         };

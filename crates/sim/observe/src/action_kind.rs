@@ -101,6 +101,7 @@ macro_rules! action_kinds {
     };
 }
 
+// The rows have the order of the variants of `Action` in the crate `scenario`.
 action_kinds! {
     Crash = "crash", Process, Some(Harm::KillsProcess),
         about: "Kills the process, like kill -9: its connections end, and the files that it wrote survive.",
@@ -198,7 +199,6 @@ action_kinds! {
         example: r#"{ "at": "35s", "check": [{ "eventually": "cluster-ok", "within": "5s" }] }"#,
         ends: "immediately",
         story: "" "expectations are checked";
-    // The extensions follow, in the order of their declaration.
     Session = "session", Command, None,
         about: "Writes several commands at once to a named connection, which stays open for later entries.",
         example: r#"{ "at": "20s", "session": { "node": "n1", "name": "a", "commands": ["MULTI", "PING"] } }"#,
@@ -250,11 +250,6 @@ impl ActionKind {
     /// The kind with this word.
     pub fn from_word(word: &str) -> Option<ActionKind> {
         ActionKind::ALL.into_iter().find(|kind| kind.word() == word)
-    }
-
-    /// Whether the action is newer than the released enum `Action`, which has no variant for it.
-    pub const fn is_extension(self) -> bool {
-        self as usize > ActionKind::Check as usize
     }
 
     /// Whether the action is about the request that triggers it.

@@ -6,7 +6,7 @@ use rcsim_observe::request::CUT_MARK;
 use rcsim_observe::summary::{FaultLedger, Summary};
 use rcsim_observe::{Application, LoggedRequest, Loss, RequestSubject};
 use rcsim_protocol::SharedSort;
-use rcsim_scenario::{ActionKind, Extension, PlannedAction, PlannedEntry, Span};
+use rcsim_scenario::{Action, ActionKind, Entry, Span};
 use rcsim_world::{Tally, World};
 
 use crate::cluster_faults::disturbs;
@@ -16,13 +16,13 @@ use crate::cluster_faults::disturbs;
 pub(crate) const PATIENCE: Span = Span::from_secs(300);
 
 /// Whether an entry is an `exec` whose program has to end.
-pub(crate) fn is_foreground(entry: &PlannedEntry) -> bool {
-    matches!(entry.action, PlannedAction::Extension(Extension::Exec { is_background: false, .. }))
+pub(crate) fn is_foreground(entry: &Entry) -> bool {
+    matches!(entry.action, Action::Exec { is_background: false, .. })
 }
 
 /// Whether such a program still runs, or has yet to start.
 pub(crate) fn is_unfinished(world: &World) -> bool {
-    let last_run = |entry: &PlannedEntry| world.programs().iter().rfind(|run| run.id == entry.id);
+    let last_run = |entry: &Entry| world.programs().iter().rfind(|run| run.id == entry.id);
     world
         .plan()
         .iter()
@@ -33,8 +33,8 @@ pub(crate) fn is_unfinished(world: &World) -> bool {
 pub(crate) fn have_passed(world: &World) -> bool {
     world.programs().iter().all(|run| run.ended.is_some_and(|end| end.status == 0))
         && world.plan().iter().all(|entry| {
-            entry.request.is_some() && entry.checks().is_none() && entry.program().is_none()
-                || entry.kind == ActionKind::Restart
+            entry.when.request().is_some() && entry.checks().is_none() && entry.program().is_none()
+                || entry.kind() == ActionKind::Restart
                 || world.has_entry_ended(&entry.id) == Some(true)
         })
 }
@@ -46,7 +46,7 @@ pub(crate) fn have_missed_faults(world: &World, applications: &[Application]) ->
         && world
             .plan()
             .iter()
-            .any(|entry| entry.must_fire && (entry.kind.is_fault() || entry.kind.needs_request()))
+            .any(|entry| entry.must_fire && (entry.kind().is_fault() || entry.kind().needs_request()))
 }
 
 /// The applications as they are now. Trouble before the first fault, such as a wrong port, is not that of a fault.
@@ -58,7 +58,7 @@ pub(crate) fn describe(
 ) -> Vec<Application> {
     let entries = world.plan().iter().filter(|entry| entry.checks().is_none()).zip(faults);
     let harmful =
-        entries.filter(|(entry, _)| !tallies.is_empty() && (entry.kind.is_fault() || disturbs(entry)));
+        entries.filter(|(entry, _)| !tallies.is_empty() && (entry.kind().is_fault() || disturbs(entry)));
     let harmful = harmful.filter(|(entry, _)| !creates_cluster(entry, world));
     let first_fault_ns = harmful.filter_map(|(_, ledger)| ledger.started_ns.first().copied()).min();
     let mut applications = world.applications().describe();
@@ -82,8 +82,8 @@ fn has_failed_after_disconnect(world: &World, application: &Application, since_n
 }
 
 /// Whether an entry is a script that a new cluster runs before the first `exec`, as those of a compose file are.
-fn creates_cluster(entry: &PlannedEntry, world: &World) -> bool {
-    let is_exec = |id: &str| world.plan().iter().any(|it| it.id == id && it.kind == ActionKind::Exec);
+fn creates_cluster(entry: &Entry, world: &World) -> bool {
+    let is_exec = |id: &str| world.plan().iter().any(|it| it.id == id && it.kind() == ActionKind::Exec);
     let first_exec = || world.programs().iter().position(|run| is_exec(&run.id));
     !world.scenario().cluster.formed
         && world

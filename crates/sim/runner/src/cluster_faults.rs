@@ -1,8 +1,8 @@
 //! Tells which entries of the timeline disturb the cluster, and for how long after their end.
 
 use rcsim_check::Checks;
-use rcsim_observe::{ActionKind, Event, Record};
-use rcsim_scenario::{Action, Argument, Extension, PlannedAction, PlannedEntry, Target};
+use rcsim_observe::{Event, Record};
+use rcsim_scenario::{Action, Argument, Entry, Target};
 
 /// The commands that can change a node's role, slots, settings, connections or files, or block its event loop.
 const ADMINISTRATION: &str = "ACL BGREWRITEAOF BGSAVE CLIENT CLUSTER CONFIG DEBUG FAILOVER FLUSHALL FLUSHDB MIGRATE \
@@ -36,7 +36,7 @@ pub(crate) struct ClusterFaults {
 }
 
 impl ClusterFaults {
-    pub(crate) fn observe(&mut self, record: &Record, timeline: &[PlannedEntry]) -> Effect {
+    pub(crate) fn observe(&mut self, record: &Record, timeline: &[Entry]) -> Effect {
         match record.event {
             Event::FaultStarted { fault } if self.delay_ns(fault, timeline).is_none() => {
                 Effect::OutsideCluster
@@ -55,27 +55,22 @@ impl ClusterFaults {
         }
     }
 
-    fn delay_ns(&mut self, fault: u32, timeline: &[PlannedEntry]) -> Option<u64> {
+    fn delay_ns(&mut self, fault: u32, timeline: &[Entry]) -> Option<u64> {
         let faults = timeline[self.entries..].iter().filter(|entry| entry.checks().is_none());
-        let delay_ns = |entry: &PlannedEntry| match &entry.action {
-            PlannedAction::Extension(Extension::LagReplicas { by, .. }) => by.as_nanos(),
-            _ => entry.basic().map_or(0, longest_delay_ns),
-        };
-        self.delays_ns.extend(faults.map(|entry| disturbs(entry).then(|| delay_ns(entry))));
+        self.delays_ns.extend(faults.map(|entry| disturbs(entry).then(|| longest_delay_ns(&entry.action))));
         self.entries = timeline.len();
         self.delays_ns[fault as usize]
     }
 }
 
 /// Whether an entry can disturb a node or the traffic between two nodes.
-pub fn disturbs(entry: &PlannedEntry) -> bool {
-    if let PlannedAction::Extension(Extension::Session(session)) = &entry.action {
-        return !session.commands().flatten().all(|line| is_ordinary(&line.words().concat()));
-    }
-    let Some(action) = entry.basic() else {
-        return !matches!(entry.kind, ActionKind::Exec | ActionKind::LoseReply | ActionKind::ResetConnection);
-    };
-    match action {
+pub fn disturbs(entry: &Entry) -> bool {
+    match &entry.action {
+        Action::Session(session) => {
+            !session.commands().flatten().all(|line| is_ordinary(&line.words().concat()))
+        }
+        // These hit only an application.
+        Action::Exec { .. } | Action::LoseReply(_) | Action::ResetConnection(_) => false,
         Action::Crash(who)
         | Action::Restart { who, .. }
         | Action::Stop { who, .. }
@@ -112,7 +107,7 @@ fn is_ordinary(argv: &[Argument]) -> bool {
 
 fn may_be_node(target: &Target) -> bool {
     match target {
-        Target::Client(_) | Target::Terminal(_) => false,
+        Target::Client(_) | Target::Terminal(_) | Target::Sender => false,
         Target::List(targets) => targets.iter().any(may_be_node),
         _ => true,
     }
@@ -123,6 +118,7 @@ fn longest_delay_ns(action: &Action) -> u64 {
         Action::Network { latency: Some(latency), .. } | Action::Messages { latency: Some(latency), .. } => {
             rcsim_world::longest_time_ns(latency)
         }
+        Action::LagReplicas { by, .. } => by.as_nanos(),
         _ => 0,
     }
 }

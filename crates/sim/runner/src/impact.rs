@@ -23,7 +23,7 @@ use rcsim_observe::impact::{Evictions, Impact, KeyCount, OpenSlot, Refusals, Req
 use rcsim_observe::summary::Failover;
 use rcsim_observe::{ClientFailure, Event, EventKind, Fact, Loss, Observable, Place, Record, WorldView};
 use rcsim_protocol::{NodeFlags, Slot, SlotSet};
-use rcsim_scenario::{DataSpec, PlannedEntry, Scenario};
+use rcsim_scenario::{DataSpec, Entry, Scenario};
 use rcsim_world::{At, CommandResult, Tally, World};
 
 use crate::judge::Judge;
@@ -64,7 +64,7 @@ impl ImpactMeter {
     }
 
     /// Handles a record; `view` is the world after it.
-    pub(crate) fn observe(&mut self, record: &Record, timeline: &[PlannedEntry], view: &dyn WorldView) {
+    pub(crate) fn observe(&mut self, record: &Record, timeline: &[Entry], view: &dyn WorldView) {
         if let Some(place) = record.place {
             match &record.event {
                 Event::Exited { .. } | Event::Crashed | Event::PoweredOff => {
@@ -110,7 +110,7 @@ impl ImpactMeter {
     }
 
     /// Handles the replies to commands of the timeline.
-    pub(crate) fn note_results(&mut self, results: &[CommandResult], timeline: &[PlannedEntry]) {
+    pub(crate) fn note_results(&mut self, results: &[CommandResult], timeline: &[Entry]) {
         results.iter().for_each(|result| self.operations.note_result(result, timeline));
     }
 
@@ -198,7 +198,7 @@ impl ImpactMeter {
             data_losses: results.lost_keys.map(|it| it.data.clone()).unwrap_or_default(),
             lost_client_keys: results.lost_keys.map(|it| it.of_clients),
             has_data_set: results.lost_keys.is_some() && judge.ledger().has_data_set(),
-            has_background_writes: world.scenario().data().is_some_and(has_writes),
+            has_background_writes: world.scenario().data.as_ref().is_some_and(has_writes),
             has_client_writes: judge.ledger().has_client_writes(),
             competing_elections: self.elections.largest(),
             // Further runs fill in the rest.

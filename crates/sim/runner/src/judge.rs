@@ -11,7 +11,7 @@ use rcsim_observe::{
     Reconfiguration, Record, RecordedWrite, Redirection, Unjudged, WorldView,
 };
 use rcsim_protocol::SharedSort;
-use rcsim_scenario::{PlannedEntry, Scenario};
+use rcsim_scenario::{Entry, Scenario};
 
 use crate::cluster_faults::{ClusterFaults, Effect};
 
@@ -63,7 +63,7 @@ impl Judge {
         &mut self,
         step: &[Record],
         index: usize,
-        timeline: &[PlannedEntry],
+        timeline: &[Entry],
         operations: &OperationLog,
         view: &dyn WorldView,
     ) {

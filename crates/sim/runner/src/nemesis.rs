@@ -10,8 +10,8 @@ use rcsim_observe::summary::FaultLedger;
 use rcsim_protocol::settings::Release;
 use rcsim_protocol::{Series, Version};
 use rcsim_scenario::{
-    Action, ActionKind, Entry, Extension, FailoverOption, FaultUnit, Nemesis, NemesisFault, NodeOverride,
-    Origin, PlannedEntry, RequestFilter, Scenario, Span, StandaloneRole, Target, When,
+    Action, ActionKind, Entry, FailoverOption, FaultUnit, Nemesis, NemesisFault, NodeOverride, Origin,
+    RequestFilter, Scenario, Span, StandaloneRole, Target, When,
 };
 use rcsim_world::{Identity, ServerError, Servers};
 
@@ -96,7 +96,7 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Scenario {
         entries.iter_mut().for_each(|entry| replace_zones_by_nodes(&mut entry.action, zones));
     }
     let stream = &mut streams.stream("nemesis-request", &[]);
-    if let Some(writes) = planned.take_request_faults()
+    if let Some(writes) = planned.request_faults.take()
         && stream.chance(1, 2)
     {
         entries = vec![pick_request_fault(writes, stream)];
@@ -104,7 +104,7 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Scenario {
     planned.nemesis = entries.is_empty().then(|| nemesis.clone());
     planned.set_end(scenario.end());
     for entry in entries {
-        planned.push_planned(PlannedEntry { origin: Origin::Nemesis, ..entry.into() });
+        planned.timeline.push(Entry { origin: Origin::Nemesis, ..entry });
     }
     for name in &nodes {
         let version = generator.pick_version(&mut streams.stream("nemesis-version", &[name]));
@@ -152,14 +152,14 @@ fn pick_request_fault(writes: u32, stream: &mut Stream) -> Entry {
     let second = Span::from_secs(1);
     RequestFilter::ANY_WRITE.clone_into(&mut filter.command);
     let action = match stream.below(8) {
-        0 | 1 => Extension::LoseReply(true),
-        2 | 3 => Extension::LoseWrite { is_set: true, away: Some(second) },
-        4 => Extension::ResetConnection(true),
-        5 => Extension::MoveSlot { is_set: true, is_half: true, stop: Some(Span::from_millis(200)) },
-        6 => Extension::Failover { who: Target::It, option: FailoverOption::Manual },
-        _ => Extension::LagReplicas { who: Target::It, by: second, length: Some(second) },
+        0 | 1 => Action::LoseReply(true),
+        2 | 3 => Action::LoseWrite { is_set: true, away: Some(second) },
+        4 => Action::ResetConnection(true),
+        5 => Action::MoveSlot { is_set: true, is_half: true, stop: Some(Span::from_millis(200)) },
+        6 => Action::Failover { who: Target::It, option: FailoverOption::Manual },
+        _ => Action::LagReplicas { who: Target::It, by: second, length: Some(second) },
     };
-    Entry { when: filter.trigger(1 + stream.below(writes)), ..entry(1, 0, action.into()) }
+    Entry { when: filter.trigger(1 + stream.below(writes)), ..entry(1, 0, action) }
 }
 
 fn may_hit(nemesis: &Nemesis, node: &str) -> bool {
@@ -190,7 +190,7 @@ fn replace_zones_by_nodes(action: &mut Action, zones: &BTreeMap<String, Vec<Stri
 pub fn entry(number: usize, at_ns: u64, action: Action) -> Entry {
     let id = format!("{ID_PREFIX}{number}-{}", action.kind().word());
     // A random fault may have no effect, so the scenario does not demand one.
-    Entry { id, when: When::At(Span::from_nanos(at_ns)), action, must_fire: false }
+    Entry::new(id, When::At(Span::from_nanos(at_ns)), action).optional()
 }
 
 /// A planned fault that is still active when the next one begins.

@@ -48,7 +48,7 @@ pub fn call_program_with_servers(
         exit: None,
         prints: Vec::new(),
     };
-    scenario.timeline.push(Entry { id: ID.to_owned(), when: When::At(at), action, must_fire: false });
+    scenario.timeline.push(Entry::new(ID.to_owned(), When::At(at), action).optional());
     let end_ns = at.as_nanos().saturating_add(limit.as_nanos());
     let mut engine = rcsim_world::start_with_servers(&scenario, seed, None, servers)?;
     engine.run_until(Nanos(at.as_nanos()));

@@ -65,7 +65,7 @@ pub(crate) fn find(
 ) -> Vec<Repair> {
     let impact = Impact::of(before);
     // A few keys from the timeline say nothing about the other shards.
-    let has_bulk = run.world().scenario().data().is_some();
+    let has_bulk = run.world().scenario().data.is_some();
     let sees_losses = knows_lost_writes(impact) || (has_bulk && !impact.has_client_writes);
     let loss_of = |repair: &Repair| {
         let writes = repair.lost_writes.or((sees_losses && !impact.has_client_writes).then_some(0))?;

@@ -285,7 +285,7 @@ impl<'a> Driver<'a> {
             let now_ns = self.run.now_ns();
             let due_ns = if due_ns > now_ns { due_ns } else { now_ns + SECOND_NS };
             // In a loop of full syncs, each fork and each load of bulk starts the time limits again.
-            let is_endless = self.run.world().scenario().data().is_some()
+            let is_endless = self.run.world().scenario().data.is_some()
                 && self.run.findings().iter().any(|it| it.id == "L13" && it.known_as.is_none());
             if is_endless {
                 self.run.give_up_recovery();

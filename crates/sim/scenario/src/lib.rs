@@ -5,7 +5,8 @@
 //! | Module | Contents |
 //! |---|---|
 //! | [`model`] | a scenario as plain data |
-//! | `plan` | the timeline as a run reads it |
+//! | `plan` | the timeline of a run, with its references resolved |
+//! | `migrations` | converts the forms of earlier releases while they are read |
 //! | `keys` | declares the types of the model together with their keys, readers and writers |
 //! | `table` | every key of the format, from these declarations |
 //! | `encoding` | decodes files |
@@ -36,6 +37,7 @@ mod encoding;
 mod json;
 mod keys;
 mod limits;
+mod migrations;
 pub mod model;
 mod overrides;
 pub mod passwords;
@@ -63,7 +65,7 @@ pub use encoding::{BYTE_ORDER_MARK, NotText, decode, without_mark};
 pub use limits::{LONGEST_DELAY, limited_duration, read_limited};
 pub use model::*;
 pub use overrides::whole_path;
-pub use plan::{Plan, PlannedAction, PlannedEntry};
+pub use plan::Plan;
 pub use read::{Vocabulary, parse_target, restart_after};
 pub use redis_conf::ScenarioFiles;
 pub use reference::reference;
@@ -73,7 +75,7 @@ pub use settings::{releases_with, setting_value};
 pub use shape::is_free;
 pub use source::{Field, SourceText, TextRange, TreeData, TreeNode, escape};
 pub use suggest::{alternatives, nearest};
-pub use typed::{Addition, TypedAction, action_aliases, action_word, typed_entry};
+pub use typed::{TypedAction, action_aliases, action_word, typed_entry};
 pub use words::{is_host_name, is_name};
 
 use table::{SCENARIO, ValueKind};

@@ -1,6 +1,7 @@
 //! A scenario as plain data: cluster, clients, faults and expectations.
 //!
-//! A scenario from [`parse`](crate::parse) is complete (with all defaults) and valid (all names exist).
+//! A scenario from [`parse`](crate::parse) is complete (with all defaults) and valid (all names exist). Later releases may
+//! add fields and variants to these types.
 
 mod action;
 mod action_keys;
@@ -12,12 +13,11 @@ mod command;
 mod command_line;
 mod data;
 mod device;
-mod encoded;
 mod end;
+mod entry;
 mod event;
 mod exercise;
 mod expectation;
-mod extension;
 mod hosts;
 mod included_bugs;
 mod lesson;
@@ -52,13 +52,11 @@ pub use command::{Argument, ReplyPattern};
 pub use command_line::{CommandLine, OpenQuote};
 pub use data::{BigKey, DataRates, DataSpec, ShardData};
 pub use device::{DiskSpec, Distribution, NetworkSpec, ProcessSpec};
-pub use encoded::{END_OF, followed_id};
-pub(crate) use encoded::{SENDER, TARGETS_OF, split_edge};
 pub use end::RunEnd;
+pub use entry::Entry;
 pub use event::EventFilter;
 pub use exercise::{Exercise, LearnerAction};
 pub use expectation::{Anchor, Count, Edge, Expectation, FaultRef, NodeRole, State};
-pub use extension::Extension;
 pub use lesson::{Answer, LessonStep, Moment, Question};
 pub use log::LogMoment;
 pub use lost_writes::LostWrites;
@@ -79,7 +77,7 @@ pub use server_call::{
 pub use session::Session;
 pub use standalone::StandaloneRole;
 pub use target::{SlotRef, Target};
-pub use timeline::{Awaited, Entry, When};
+pub use timeline::{Awaited, Predecessor, When};
 pub use variable::Variable;
 
 pub(crate) use expectation::EXPECT;
@@ -135,22 +133,21 @@ object! {
             with_default("known-weaknesses", "[]", r#"["EL-05"]"#).of(ValueKind::List(0, &ValueKind::Weakness)),
         /// A limit on the work that the run may take.
         pub budget: Option<Budget> = optional("budget", r#"{ "events": 1000000 }"#),
-    } keys {
-        /// When the run ends. The default is `judged` for a scenario with a nemesis or without `until`, and otherwise
-        /// `until`.
-        RunEnd = optional(end::KEY, r#""judged""#),
-        /// Known bugs of real servers that the nemesis `everything` does not steer around, or `"all"`. The option
-        /// `--include-bug` adds to them.
-        Vec<String> = optional(included_bugs::KEY, r#"["silent-bitfield"]"#),
+            /// Data of real size, which slow down forks, saves, loads, full syncs and slot moves. Not for server binaries.
+        pub data: Option<DataSpec> = optional("data", r#"{ "bytes": "20GB", "keys": 20000000 }"#),
+        /// Hosts on which a Rust test or `-- PROGRAM` starts an application, so that faults can name them.
+        pub hosts: Vec<String> = optional("hosts", r#"["worker"]"#).of(ValueKind::List(0, &NAME)),
         /// With a nemesis: half of the seeds get a fault at a request in place of its faults, such as a lost reply. It hits
         /// one of the applications' first writes, up to this number.
-        Option<u32> = optional(request::REQUEST_FAULTS, "20").of(ValueKind::Whole(1, 1_000_000_000)),
-        /// Hosts on which a Rust test or `-- PROGRAM` starts an application, so that faults can name them.
-        Vec<String> = optional(hosts::KEY, r#"["worker"]"#).of(ValueKind::List(0, &NAME)),
-        /// Data of real size, which slow down forks, saves, loads, full syncs and slot moves. Not for server binaries.
-        DataSpec = optional(data::KEY, r#"{ "bytes": "20GB", "keys": 20000000 }"#),
+        pub request_faults: Option<u32> = optional("request-faults", "20").of(ValueKind::Whole(1, 1_000_000_000)),
+        /// When the run ends. The default is `judged` for a scenario with a nemesis or without `until`, and otherwise
+        /// `until`.
+        pub end: Option<RunEnd> = optional("end", r#""judged""#),
+        /// Known bugs of real servers that the nemesis `everything` does not steer around, or `"all"`. The option
+        /// `--include-bug` adds to them.
+        pub included_bugs: Vec<String> = optional("include-bugs", r#"["silent-bitfield"]"#),
         /// Makes the scenario an exercise for the lab and `rcsim grade`. It does not affect the run.
-        Exercise = optional(exercise::KEY, r#"{ "settings": ["cluster-node-timeout"] }"#),
+        pub exercise: Option<Exercise> = optional("exercise", r#"{ "settings": ["cluster-node-timeout"] }"#),
     }
 }
 
@@ -197,14 +194,10 @@ impl Scenario {
             nemesis.retain(|(key, _)| key != "to");
         }
         if let Some((_, Json::List(entries))) = keys.iter_mut().find(|(key, _)| key == "timeline") {
-            self.write_side_tables(entries);
+            self.write_origins(entries);
         }
-        self.write_data(&mut keys);
-        keys.extend(self.write_hosts());
-        keys.extend(self.write_request_faults());
-        keys.extend(self.write_end());
-        keys.extend(self.write_included_bugs());
-        keys.extend(self.write_exercise());
+        self.write_fork_time(&mut keys);
+        self.write_end(&mut keys);
         Json::Object(keys).print()
     }
 

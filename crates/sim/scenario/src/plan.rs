@@ -1,76 +1,31 @@
-//! The timeline as generators write it and as a run reads it.
-//!
-//! Unlike [`Scenario`], these types are not released and may grow.
+//! The timeline of a run, with the references between its entries resolved.
 
 use std::collections::BTreeMap;
 use std::ops::Deref;
 use std::sync::Arc;
 
-use crate::model::{
-    Action, ActionKind, Aim, AuditDemand, Edge, Entry, Expectation, Extension, Member, Origin, ProgramSpec,
-    RequestFilter, RestartChange, Rollout, Scenario, Span, Target, When,
-};
-use crate::read::restart_after;
-use crate::typed::Addition;
+use rcsim_protocol::Gather;
 
-/// The decoded entries of a timeline, with the same indexes. Clones share them.
+use crate::model::{Edge, Entry, Predecessor, Scenario, Span, When};
+
+/// The entries of a timeline, with the same indexes. Clones share them.
 #[derive(Clone, Debug)]
 pub struct Plan {
-    entries: Arc<Vec<PlannedEntry>>,
+    entries: Arc<Vec<Entry>>,
     until: Span,
 }
 
-/// A timeline entry with all that belongs to it.
-///
-/// A generator starts with [`PlannedEntry::new`], and adds the result with [`Scenario::push_planned`]. The fields
-/// `request`, `predecessors`, `kind` and `length` follow from the others, so it leaves them alone.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct PlannedEntry {
-    /// Its name in reports and references, which also names its random stream.
-    pub id: String,
-    /// Who wrote it.
-    pub origin: Origin,
-    /// When it acts.
-    pub when: When,
-    /// The requests that it waits for, with the number of the one that triggers it.
-    pub request: Option<(RequestFilter, u32)>,
-    /// The beginnings and ends that it waits for, each with the index of its entry.
-    pub predecessors: Vec<(Edge, usize)>,
-    /// The kind of its action, as the scenario spells it.
-    pub kind: ActionKind,
-    /// What it does.
-    pub action: PlannedAction,
-    /// How long its fault lasts, if that is given.
-    pub length: Option<Span>,
-    /// The part of its target that it hits.
-    pub aim: Option<Aim>,
-    /// The further changes that it makes if it is a restart.
-    pub restart_change: RestartChange,
-    /// Whether the run is inconclusive if it has no effect.
-    pub must_fire: bool,
-}
-
-/// What an entry does.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum PlannedAction {
-    /// An action that means what its variant says: a `Command` is one Redis command.
-    Basic(Action),
-    /// Any other action.
-    Extension(Extension),
-}
-
 impl Plan {
-    /// Decodes the timeline of a scenario.
+    /// The timeline of a scenario.
     pub fn of(scenario: &Scenario) -> Plan {
-        Plan { entries: Arc::new(scenario.decode_entries(0)), until: scenario.until }
+        Plan { entries: Arc::new(scenario.timeline.clone()), until: scenario.until }
     }
 
     /// Appends entries to the plan and to its scenario, so that the scenario still reproduces the run.
-    pub fn append(&mut self, addition: Addition, scenario: &mut Scenario) {
-        let first = self.len();
-        assert_eq!(scenario.timeline.len(), first, "the plan belongs to another scenario");
-        scenario.append(addition);
-        Arc::make_mut(&mut self.entries).extend(scenario.decode_entries(first));
+    pub fn append(&mut self, entries: Vec<Entry>, scenario: &mut Scenario) {
+        assert_eq!(scenario.timeline.len(), self.len(), "the plan belongs to another scenario");
+        Arc::make_mut(&mut self.entries).extend_from_slice(&entries);
+        scenario.timeline.extend(entries);
     }
 
     /// The time after which no entry repeats.
@@ -79,88 +34,30 @@ impl Plan {
     }
 
     /// The entry with this id.
-    pub fn entry(&self, id: &str) -> Option<&PlannedEntry> {
+    pub fn entry(&self, id: &str) -> Option<&Entry> {
         self.iter().find(|entry| entry.id == id)
+    }
+
+    /// For each entry from index `first` on: the beginnings and ends that it waits for, each with the index of its entry.
+    /// These entries can only follow each other.
+    pub fn predecessors_from(&self, first: usize) -> Vec<Vec<(Edge, usize)>> {
+        let entries = &self[first..];
+        // Reversed, so that the first entry wins if a program has given an id twice.
+        let indexes: BTreeMap<&str, usize> =
+            entries.iter().enumerate().rev().map(|(index, entry)| (&*entry.id, first + index)).gather();
+        let resolve = |other: &Predecessor| Some((other.edge, *indexes.get(&*other.id)?));
+        let predecessors = |entry: &Entry| match &entry.when {
+            When::Following { since, .. } => since.iter().filter_map(resolve).collect(),
+            _ => Vec::new(),
+        };
+        entries.iter().map(predecessors).collect()
     }
 }
 
 impl Deref for Plan {
-    type Target = [PlannedEntry];
+    type Target = [Entry];
 
-    fn deref(&self) -> &[PlannedEntry] {
+    fn deref(&self) -> &[Entry] {
         &self.entries
-    }
-}
-
-impl PlannedEntry {
-    /// A user's entry that must have an effect, like one in a file that has no further keys.
-    pub fn new(id: String, when: When, action: impl Into<Action>) -> PlannedEntry {
-        PlannedEntry::from(Entry { id, when, action: action.into(), must_fire: true })
-    }
-
-    /// The entries for this fault with the key `for`. A fault that ends processes is followed by their restart.
-    pub fn lasting(self, length: Span) -> Vec<PlannedEntry> {
-        let mut fault = self.to_entry();
-        let mut restart = None;
-        match fault.action.length_mut() {
-            Some(own_length) => *own_length = Some(length),
-            None => restart = restart_after(&fault, length),
-        }
-        let restart = restart.map(|restart| self.step(restart));
-        let fault = PlannedEntry { action: fault.action.decode(), length: fault.action.length(), ..self };
-        std::iter::once(fault).chain(restart).collect()
-    }
-
-    /// The entries for a rollout of `nodes`, which are `members` of the cluster. This entry marks their start.
-    pub fn rolling_out(self, rollout: &Rollout, nodes: Vec<String>, members: &[Member]) -> Vec<PlannedEntry> {
-        let mut changes = BTreeMap::new();
-        let steps = rollout.steps(self.to_entry(), nodes, members, &mut changes);
-        let plan = |step: Entry| {
-            let restart_change = changes.remove(&step.id).unwrap_or_default();
-            PlannedEntry { restart_change, ..self.step(step) }
-        };
-        steps.into_iter().map(plan).collect()
-    }
-
-    /// One of the entries that this one stands for, which all have its origin.
-    fn step(&self, step: Entry) -> PlannedEntry {
-        PlannedEntry { origin: self.origin.clone(), ..step.into() }
-    }
-
-    /// The version that it starts, if it is a restart with a `version`.
-    pub fn version(&self) -> Option<rcsim_protocol::Version> {
-        if let Action::Upgrade { version, .. } = self.basic()? { Some(*version) } else { None }
-    }
-
-    /// Its action, unless that is an extension.
-    pub fn basic(&self) -> Option<&Action> {
-        if let PlannedAction::Basic(action) = &self.action { Some(action) } else { None }
-    }
-
-    /// The program that it starts, if any.
-    pub fn program(&self) -> Option<ProgramSpec<'_>> {
-        match &self.action {
-            PlannedAction::Basic(action) => action.program(),
-            PlannedAction::Extension(extension) => extension.program(),
-        }
-    }
-
-    /// What it demands, if it is an audit.
-    pub fn audit_demand(&self) -> Option<AuditDemand> {
-        let PlannedAction::Extension(Extension::Audit { demand, .. }) = self.action else { return None };
-        Some(demand)
-    }
-
-    /// Its expectations, if it is a `check`. Such an entry has no fault number, ledger or events.
-    pub fn checks(&self) -> Option<&[Expectation]> {
-        if let Action::Check(expectations) = self.basic()? { Some(expectations) } else { None }
-    }
-
-    /// The targets that its action names.
-    pub fn targets(&self) -> Vec<&Target> {
-        match &self.action {
-            PlannedAction::Basic(action) => action.targets(),
-            PlannedAction::Extension(extension) => extension.targets(),
-        }
     }
 }

@@ -27,7 +27,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use rcsim_protocol::Version;
 
 use crate::diagnostic::Diagnostics;
-use crate::model::{Aim, Anchor, Entry, Member, Origin, RestartChange, Span};
+use crate::model::{Anchor, Entry, Member, Span};
 use crate::source::TreeNode;
 use crate::suggest::nearest;
 
@@ -67,12 +67,6 @@ pub(crate) struct Reading<'a> {
     pub(crate) entry_ids: BTreeSet<String>,
     /// For each entry that is read as several: the id of the last of them, whose start is the end of the entry.
     pub(crate) last_steps: BTreeMap<String, String>,
-    /// The further changes of `restart` entries, by id.
-    restart_changes: BTreeMap<String, RestartChange>,
-    /// The aims of entries, by id.
-    aims: BTreeMap<String, Aim>,
-    /// The origins that entries give, by id.
-    origins: BTreeMap<String, Origin>,
     /// The names of all clients.
     pub(crate) clients: BTreeSet<String>,
     /// The names of all terminals.
@@ -104,9 +98,6 @@ impl<'a> Reading<'a> {
             version: Version::default(),
             entry_ids: BTreeSet::new(),
             last_steps: BTreeMap::new(),
-            restart_changes: BTreeMap::new(),
-            origins: BTreeMap::new(),
-            aims: BTreeMap::new(),
             clients: BTreeSet::new(),
             terminals: BTreeSet::new(),
             application_hosts: BTreeSet::new(),

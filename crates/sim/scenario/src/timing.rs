@@ -101,9 +101,10 @@ impl<'t> Timing<'t> {
         let Some(entry) = &placed.entry else { return };
         match &entry.when {
             When::At(at) => self.check_before_end(&placed.node, "at", *at, until),
-            When::On { after, .. } | When::OnEvent { after, .. } | When::Following { after, .. } => {
-                self.check_before_end(&placed.node, "after", *after, until)
-            }
+            When::On { after, .. }
+            | When::OnEvent { after, .. }
+            | When::OnRequest { after, .. }
+            | When::Following { after, .. } => self.check_before_end(&placed.node, "after", *after, until),
             When::Every { every, from, to, times } => {
                 let key = if placed.node.get("from").is_some() { "from" } else { "every" };
                 self.check_before_end(&placed.node, key, *from, until);
@@ -314,7 +315,9 @@ fn place<'a>(node: &'a TreeNode, key: &str) -> &'a TreeNode {
 fn last_time(when: &When, until: Span) -> EntryTime {
     match when {
         When::At(at) => EntryTime::At(*at),
-        When::On { .. } | When::OnEvent { .. } | When::Following { .. } => EntryTime::Open,
+        When::On { .. } | When::OnEvent { .. } | When::OnRequest { .. } | When::Following { .. } => {
+            EntryTime::Open
+        }
         When::Every { every, from, to, times } => {
             let end = to.unwrap_or(until).min(until);
             let most = end.as_nanos().saturating_sub(from.as_nanos()) / every.as_nanos().max(1);
@@ -328,28 +331,12 @@ fn last_time(when: &When, until: Span) -> EntryTime {
 /// replaced by its replica, and a clock step without a length is permanent.
 fn lasts(action: &Action) -> bool {
     match action {
-        Action::Command { .. } => action.extension().is_some_and(|it| it.length().is_some()),
         Action::Clock { length, .. } => length.is_some(),
         Action::Network { latency, loss, drop, refuse, bandwidth, .. } => {
             latency.is_some() || loss.is_some() || !drop.is_empty() || *refuse || bandwidth.is_some()
         }
-        Action::Messages { .. }
-        | Action::Pause { .. }
-        | Action::Partition { .. }
-        | Action::Cut { .. }
-        | Action::Disk { .. }
-        | Action::Slow { .. } => true,
-        Action::Crash(_)
-        | Action::PowerOff(_)
-        | Action::Stop { .. }
-        | Action::Restart { .. }
-        | Action::Upgrade { .. }
-        | Action::Backup(_)
-        | Action::Resume(_)
-        | Action::Heal
-        | Action::Cli { .. }
-        | Action::Script { .. }
-        | Action::Check(_) => false,
+        // Whatever has the key `for`.
+        _ => action.can_have_length(),
     }
 }
 

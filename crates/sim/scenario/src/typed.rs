@@ -1,6 +1,5 @@
 //! Parses actions that users type, such as `crash n1`.
 
-use std::collections::BTreeMap;
 use std::fmt;
 
 use rcsim_protocol::version::ServerFamily;
@@ -8,7 +7,7 @@ use serde_json::{Value, json};
 
 use crate::diagnostic::{Diagnostics, Severity};
 use crate::limits::LONGEST_DURATION;
-use crate::model::{ActionKind, Aim, Entry, RestartChange, Scenario, Span, When};
+use crate::model::{ActionKind, Entry, Origin, RestartChange, Scenario, Span, When};
 use crate::read::Vocabulary;
 
 /// The actions that can be typed as a word and node names, each with its aliases. The name of an action is its key in
@@ -28,17 +27,6 @@ const TYPED_ACTIONS: [(ActionKind, &[&str]); 10] = [
 
 /// The keys of an entry that define its time.
 const TIMES: [&str; 7] = ["at", "when", "every", "from", "to", "times", "after"];
-
-/// The entries that one added entry stands for, such as the steps of a rollout.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Addition {
-    /// The first has the id and the time of the added entry.
-    pub entries: Vec<Entry>,
-    /// The further changes of the `restart` entries among them, by id.
-    pub restart_changes: BTreeMap<String, RestartChange>,
-    /// The aims of those that have one, by id.
-    pub aims: BTreeMap<String, Aim>,
-}
 
 /// Parses a line to a timeline entry without a time: `crash n1 n2`, `pause n1 for 10s`, `partition n1`,
 /// `cut from n1 to n2`, `heal`, `redis-cli -h n1 PING`, or an entry as JSON. `None` for other lines. Node names are not
@@ -182,14 +170,16 @@ fn typed_action(word: &str) -> Option<ActionKind> {
     typed_actions().find(|action| action.word() == word || action_aliases(action.word()).contains(&&*word))
 }
 
-/// An extension needs no row in [`TYPED_ACTIONS`] if its key takes nodes, as its example shows.
+/// An action needs no row in [`TYPED_ACTIONS`] if its key takes nodes, as its example shows.
 fn typed_actions() -> impl Iterator<Item = ActionKind> {
     let takes_nodes = |action: &ActionKind| {
         let example: Value = serde_json::from_str(action.help().example).expect("an example is JSON");
         example[action.word()].as_str().and_then(crate::parse_target).is_some()
     };
-    let extensions = ActionKind::ALL.into_iter().filter(|action| action.is_extension()).filter(takes_nodes);
-    TYPED_ACTIONS.iter().map(|(action, _)| *action).chain(extensions)
+    let listed = TYPED_ACTIONS.map(|(action, _)| action);
+    let others =
+        ActionKind::ALL.into_iter().filter(move |action| !listed.contains(action)).filter(takes_nodes);
+    listed.into_iter().chain(others)
 }
 
 /// The names in `n1, n2 and n3 for 10s`, and how long. `-9` is left out: people who type `kill` may add it.
@@ -212,12 +202,10 @@ impl Scenario {
         // The time may be after the end of the scenario, because an interactive run continues.
         let mut added =
             self.read_addition(&entry, self.until.max(at.saturating_add(Span::from_secs(1))), vocabulary)?;
-        match added.entries.pop() {
-            Some(entry)
-                if added.entries.is_empty() && added.restart_changes.is_empty() && added.aims.is_empty() =>
-            {
-                Ok(entry)
-            }
+        let is_simple =
+            |entry: &Entry| entry.aim.is_none() && entry.restart_change == RestartChange::default();
+        match added.pop() {
+            Some(entry) if added.is_empty() && is_simple(&entry) => Ok(entry),
             _ => {
                 Err("only a single, simple action is possible here; put this one into a scenario file"
                     .to_owned())
@@ -225,7 +213,8 @@ impl Scenario {
         }
     }
 
-    /// Reads an entry that is added while this scenario runs. It acts at `now`, unless it has a `when`.
+    /// Reads an entry that is added while this scenario runs. It acts at `now`, unless it has a `when`. Returns the entries
+    /// that it stands for, such as the steps of a rollout; the first has its id and its time.
     ///
     /// # Errors
     /// The first error with its help, in one line.
@@ -234,7 +223,7 @@ impl Scenario {
         now: Span,
         mut entry: Value,
         vocabulary: &Vocabulary<'_>,
-    ) -> Result<Addition, String> {
+    ) -> Result<Vec<Entry>, String> {
         if entry.get("when").is_none() {
             entry["at"] = now.to_string().into();
         }
@@ -246,7 +235,7 @@ impl Scenario {
         entry: &Value,
         until: Span,
         vocabulary: &Vocabulary<'_>,
-    ) -> Result<Addition, String> {
+    ) -> Result<Vec<Entry>, String> {
         if entry.get(ActionKind::Exec.word()).is_some() {
             return Err(
                 "\"exec\" runs a program of the machine, which only `rcsim run --allow-exec` and the like do"
@@ -263,11 +252,10 @@ impl Scenario {
         let option = ("timeline.+", &*entry.to_string());
         let read = crate::parse_with(&whole.to_json(), "the scenario", vocabulary, &[option]);
         let mut whole = read.map_err(|wrong| first_error(&wrong))?;
-        let mut restart_changes = whole.cluster.restart_changes;
-        restart_changes.retain(|id, _| !self.cluster.restart_changes.contains_key(id));
-        let mut aims = whole.cluster.aims;
-        aims.retain(|id, _| !self.cluster.aims.contains_key(id));
-        Ok(Addition { entries: whole.timeline.split_off(self.timeline.len()), restart_changes, aims })
+        let mut added = whole.timeline.split_off(self.timeline.len());
+        // Whoever adds an entry is a user, whatever the entry says.
+        added.iter_mut().for_each(|entry| entry.origin = Origin::User);
+        Ok(added)
     }
 }
 

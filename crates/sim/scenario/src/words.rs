@@ -5,9 +5,7 @@ use std::net::IpAddr;
 use rcsim_protocol::SLOT_COUNT;
 
 use crate::limits::DEEPEST_TARGET;
-use crate::model::{
-    ActionKind, Anchor, FaultRef, QuantityError, SlotRange, SlotRef, TARGETS_OF, Target, split_edge,
-};
+use crate::model::{ActionKind, Anchor, Edge, FaultRef, QuantityError, SlotRange, SlotRef, Target};
 
 /// Before the name of a zone in a target.
 pub(crate) const ZONE: &str = "zone:";
@@ -43,8 +41,8 @@ pub(crate) fn target(text: &str) -> Result<Target, QuantityError> {
     if let Some((_, target)) = TARGET_WORDS.iter().find(|(word, _)| *word == text) {
         return Ok(target.clone());
     }
-    if text == crate::model::SENDER {
-        return Ok(Target::Terminal(text.to_owned()));
+    if text == "host-of:it" {
+        return Ok(Target::Sender);
     }
     let is_prefix = |word: &&str| word.ends_with("-of") || *word == "expendable";
     if text.split(':').take_while(is_prefix).nth(DEEPEST_TARGET).is_some() {
@@ -68,7 +66,10 @@ pub(crate) fn target(text: &str) -> Result<Target, QuantityError> {
     if let Some(rest) = text.strip_prefix("expendable:") {
         return Ok(Target::Expendable(Box::new(several(text, rest)?)));
     }
-    match is_name([ZONE, TARGETS_OF].iter().find_map(|prefix| text.strip_prefix(prefix)).unwrap_or(text)) {
+    if let Some(id) = text.strip_prefix("targets-of:").filter(|id| is_name(id)) {
+        return Ok(Target::TargetsOf(id.to_owned()));
+    }
+    match is_name(text.strip_prefix(ZONE).unwrap_or(text)) {
         true => Ok(Target::Node(text.to_owned())),
         false => Err(refusal(text)),
     }
@@ -95,6 +96,7 @@ fn single(whole: &str, text: &str) -> Result<Target, QuantityError> {
         | Target::MasterOfNode(_)
         | Target::ReplicaOf(_)
         | Target::OneOf(_)
+        | Target::TargetsOf(_)
         | Target::It => Ok(inner),
         _ => Err(refusal(whole)),
     }
@@ -123,7 +125,7 @@ fn refusal(text: &str) -> QuantityError {
 
 /// Parses the reference point of a time limit. Anything that is not an action word is an id.
 pub(crate) fn anchor(text: &str) -> Result<Anchor, QuantityError> {
-    let (edge, word) = split_edge(text);
+    let (edge, word) = Edge::split(text);
     let fault = match ActionKind::from_word(word) {
         Some(kind) => FaultRef::Kind(kind),
         None if is_name(word) => FaultRef::Id(word.to_owned()),

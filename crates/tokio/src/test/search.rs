@@ -124,7 +124,7 @@ impl Test {
     fn observe(&self, scenario: &Scenario, own: &Case, body: Body<'_>) -> Result<Observed> {
         // Hosts work up to `until`, which a fault postpones by itself. But a valid scenario outlasts each `after`.
         let delays = scenario.timeline.iter().filter_map(|entry| match entry.when {
-            When::Following { after, .. } | When::OnEvent { after, .. } => {
+            When::Following { after, .. } | When::OnEvent { after, .. } | When::OnRequest { after, .. } => {
                 Some(after.saturating_add(Span::from_millis(1)))
             }
             _ => None,

@@ -2,7 +2,7 @@
 
 use rcsim_observe::Summary;
 use rcsim_protocol::SharedSort;
-use rcsim_scenario::{ActionKind, Extension, Plan, PlannedAction, Scenario};
+use rcsim_scenario::{Action, ActionKind, Plan, Scenario};
 
 /// `EX_UNAVAILABLE` and `EX_TEMPFAIL` of sysexits.h, with which a script says that a service has failed it.
 const STATUSES_OF_ERRORS: [i32; 2] = [69, 75];
@@ -45,7 +45,7 @@ impl Observed {
     pub fn of_programs(scenario: &Scenario, summary: Summary) -> Observed {
         let plan = Plan::of(scenario);
         let mut endings = Vec::from_iter(plan.iter().filter_map(|entry| {
-            let PlannedAction::Extension(Extension::Exec { exit, is_background, .. }) = entry.action else {
+            let Action::Exec { exit, is_background, .. } = entry.action else {
                 return None;
             };
             let run = summary.programs.iter().rfind(|run| run.id == entry.id)?;

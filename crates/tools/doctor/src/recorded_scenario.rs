@@ -331,5 +331,5 @@ pub(crate) fn is_only_a_link_in_doubt(state: &ClusterState) -> bool {
 }
 
 pub(crate) fn entry(id: String, at: Span, action: Action) -> Entry {
-    Entry { id, when: When::At(at), action, must_fire: false }
+    Entry::new(id, When::At(at), action).optional()
 }

@@ -106,7 +106,7 @@ pub(crate) fn avoided_bugs(description: &SweepDefinition, width: usize) -> Vec<S
 /// The line for a user who has included bugs that no plan would have avoided.
 fn unneeded_inclusion(description: &SweepDefinition) -> Option<String> {
     let is_unneeded =
-        description.steering().included().is_empty() && !description.scenario.included_bugs().is_empty();
+        description.steering().included().is_empty() && !description.scenario.included_bugs.is_empty();
     is_unneeded.then(|| "none included: the plans for these servers do not avoid these bugs".to_owned())
 }
 

@@ -244,12 +244,8 @@ pub(crate) fn shrink_against_base(
 /// all earlier steps: without one of them, it would fail on a correct server too.
 pub fn is_drawn_expectation(found: &GroupedFinding, scenario: &Scenario) -> bool {
     let id = &found.signature.id;
-    rcsim_runner::entry_of_check(scenario, id).is_some_and(|entry| scenario.origin_of(&entry.id).is_drawn())
-        || id == REPLY_ID && has_only_drawn_entries(scenario)
-}
-
-pub(crate) fn has_only_drawn_entries(scenario: &Scenario) -> bool {
-    scenario.has_only_drawn_entries()
+    rcsim_runner::entry_of_check(scenario, id).is_some_and(|entry| entry.origin.is_drawn())
+        || id == REPLY_ID && scenario.has_only_drawn_entries()
 }
 
 /// Applies all reductions repeatedly until nothing changes.

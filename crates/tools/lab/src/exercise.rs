@@ -70,7 +70,7 @@ impl<'a> Grader<'a> {
     /// # Errors
     /// Why the scenario is no exercise.
     pub fn of(scenario: &'a Scenario) -> Result<Grader<'a>, String> {
-        let rules = scenario.exercise().ok_or(
+        let rules = scenario.exercise.as_ref().ok_or(
             r#"the scenario does not say what a learner may change; add a key such as "exercise": { "settings": ["cluster-node-timeout"] }"#,
         )?;
         if scenario.expect.is_empty() {

@@ -63,7 +63,7 @@ impl GoalWatch {
         if limits_losses && self.has_tried_write && !self.has_written {
             fail("the cluster accepts writes", "none was acknowledged, so none could be lost".to_owned());
         }
-        if scenario.exercise().is_some() {
+        if scenario.exercise.is_some() {
             if let Some(idle) = run.faults.iter().find(|fault| fault.must_fire && !fault.fired()) {
                 fail("the faults of the exercise happen", format!("{} had no effect", idle.id));
             }

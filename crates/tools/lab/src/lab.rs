@@ -227,7 +227,7 @@ fn opened(name: &str, text: &str, seed: Option<u64>) -> Result<Value, String> {
     let answer = Answer::saved(text).unwrap_or_else(|| scenario(text).map(Answer::edited))?;
     let scenario = answer.exercise();
     check_fit(scenario)?;
-    if scenario.exercise().is_some() {
+    if scenario.exercise.is_some() {
         Grader::of(scenario)?;
     }
     Ok(answer.to_plan(seed).unwrap_or_else(|| plan(name, scenario, seed.or(scenario.seed).unwrap_or(1))))

@@ -96,7 +96,7 @@ impl MessageLog {
     /// timeline's last action, as in "the first vote from n2 to n4 after the crash".
     fn aim(&self, number: usize, scenario: &Scenario) -> Value {
         let LoggedMessage { packet, message, .. } = &self.messages[number];
-        let start_ns = if scenario.exercise().is_some() && message.heartbeat().is_none() {
+        let start_ns = if scenario.exercise.is_some() && message.heartbeat().is_none() {
             let actions = scenario.timeline.iter().filter(|it| !matches!(it.action, Action::Messages { .. }));
             let times = actions.filter_map(|it| if let When::At(at) = it.when { Some(at) } else { None });
             times.map(Span::as_nanos).filter(|at_ns| *at_ns < packet.sent_ns).max().unwrap_or(0)

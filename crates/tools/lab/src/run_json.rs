@@ -55,7 +55,7 @@ impl FinishedRun {
             recording;
         let goals = goals.goals(&of.scenario, &summary);
         let messages = messages.unwrap_or_default();
-        let is_exercise = of.scenario.exercise().is_some() && binaries.is_empty();
+        let is_exercise = of.scenario.exercise.is_some() && binaries.is_empty();
         let goals = if is_exercise { in_plain_words(goals, &of.scenario) } else { goals };
         FinishedRun {
             of,

@@ -139,12 +139,7 @@ pub(crate) fn way_of_key(of: &RunInput, key: &str, node: &str, port: u16, at_ns:
     let action = Action::Cli { line, terminal, typed: Vec::new(), exit: None, prints: Vec::new() };
     let mut copy = of.clone();
     let at = Span::from_nanos(at_ns + 1);
-    copy.scenario.timeline.push(Entry {
-        id: KEY_TERMINAL.to_owned(),
-        when: When::At(at),
-        action,
-        must_fire: false,
-    });
+    copy.scenario.timeline.push(Entry::new(KEY_TERMINAL.to_owned(), When::At(at), action).optional());
     copy.scenario.until = copy.scenario.until.max(at + KEY_PATIENCE);
     let mut replay = TrafficReplay::new(&copy);
     replay.skip_to(at_ns);

@@ -122,13 +122,11 @@ fn add_faults(
         if let Some(action) = action(incident, fault, &nodes, length) {
             let kind = action.kind();
             let number = 1 + scenario.timeline.iter().filter(|entry| entry.action.kind() == kind).count();
-            scenario.timeline.push(Entry {
-                id: format!("{}-{number}", kind.word()),
-                when: When::At(Span::from_millis(virtual_ms[&fault.at_ms])),
-                action,
-                // Without the load of the real cluster a disk may have nothing to write.
-                must_fire: is_sure && !matches!(fault.kind, FaultKind::Disk(_)),
-            });
+            let id = format!("{}-{number}", kind.word());
+            let when = When::At(Span::from_millis(virtual_ms[&fault.at_ms]));
+            // Without the load of the real cluster a disk may have nothing to write.
+            let must_fire = is_sure && !matches!(fault.kind, FaultKind::Disk(_));
+            scenario.timeline.push(Entry { must_fire, ..Entry::new(id, when, action) });
         }
     }
 }

@@ -143,7 +143,7 @@ impl FaultCase {
             (scenario.cluster.masters, scenario.cluster.replicas) = (5, 2);
             let id = "other".to_owned();
             let action = Action::Crash(Target::Node("n2".to_owned()));
-            scenario.timeline.push(Entry { id, when: When::At(at), action, must_fire: true });
+            scenario.timeline.push(Entry::new(id, When::At(at), action));
         }
         if !matches!(self.fault, MeasuredFault::Kill9 | MeasuredFault::Kill9Twice | MeasuredFault::Sigstop) {
             scenario.clients = vec![writer()];
@@ -151,7 +151,7 @@ impl FaultCase {
         if self.start_together {
             scenario.timeline = start_together();
         }
-        scenario.timeline.push(Entry { id: "fault".to_owned(), when: When::At(at), action, must_fire: true });
+        scenario.timeline.push(Entry::new("fault".to_owned(), When::At(at), action));
         let after = Span::from_millis(5 * self.node_timeout_ms + 5_000);
         scenario.until = at.saturating_add(after);
         scenario
@@ -160,7 +160,7 @@ impl FaultCase {
 
 /// All nodes end, and start again one after the other.
 fn start_together() -> Vec<Entry> {
-    let entry = |at, id: String, action| Entry { id, when: When::At(at), action, must_fire: true };
+    let entry = |at, id: String, action| Entry::new(id, When::At(at), action);
     let mut entries = vec![entry(Span::from_secs(1), "end".to_owned(), Action::Crash(Target::All))];
     for node in 1..=6 {
         let who = Target::Node(format!("n{node}"));

@@ -61,7 +61,7 @@ impl<'r> InteractiveLesson<'r> {
         let (scenario, seed) = source::scenario(source, common, terminal)?;
         if scenario.lesson.is_empty() {
             let name = &source.name;
-            if scenario.exercise().is_some() {
+            if scenario.exercise.is_some() {
                 let message = format!("{name} is an exercise, not a lesson; open it with `rcsim lab {name}`");
                 return Err(CommandError::Message(message));
             }

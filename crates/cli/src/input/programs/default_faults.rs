@@ -68,7 +68,7 @@ pub(super) fn apply_null(set: &mut Keys, source: &ScenarioSource) {
 pub(super) fn has_faults(scenario: &Scenario, start: Span) -> bool {
     scenario.nemesis.is_some()
         || Plan::of(scenario).iter().filter(|entry| entry.checks().is_none()).any(|entry| {
-            entry.kind.is_fault()
+            entry.kind().is_fault()
                 || rcsim_runner::disturbs(entry) && !matches!(entry.when, When::At(at) if at < start)
         })
 }

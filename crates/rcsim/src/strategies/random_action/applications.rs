@@ -16,8 +16,9 @@ pub(in crate::strategies) fn adapt_to_applications(
     let (shards, ranks) = shards_and_ranks(scenario);
     let failover_ms = failover_ms(scenario);
     let mut targets = scenario.timeline.iter().flat_map(|entry| entry.action.targets());
-    let can_lose_node =
-        shards > 2 && ranks > 1 && targets.all(|it| matches!(it, Target::Terminal(_) | Target::Rest));
+    let can_lose_node = shards > 2
+        && ranks > 1
+        && targets.all(|it| matches!(it, Target::Terminal(_) | Target::Sender | Target::Rest));
     let mut delay_ms = replacement_ms(scenario).map_or(0, |ms| ms.saturating_sub(BEGIN_MS));
     for (index, (fault, drawn)) in faults.iter_mut().zip(drawn).enumerate() {
         let mut dice = drawn.dice();

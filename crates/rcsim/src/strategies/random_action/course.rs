@@ -1,6 +1,6 @@
 //! How a generated fault begins and ends.
 
-use rcsim_scenario::{Action, Extension, RequestFilter, RequestMoment, Scenario, Span, Target, When};
+use rcsim_scenario::{Action, RequestFilter, RequestMoment, Scenario, Span, Target, When};
 
 use super::elections::Moment;
 use super::{Family, Fault, Kind, SHORTEST_MS};
@@ -54,11 +54,11 @@ impl Fault {
             (Course::ForGood, Kind::Of(Family::Crash)) if !is_harsh => Action::Crash(node),
             // Unlike a partition, this also applies to hosts that start later.
             (Course::ForGood, _) => Action::PowerOff(node),
-            (Course::AtWrite(..), Kind::Reset) => Extension::LoseReply(true).into(),
+            (Course::AtWrite(..), Kind::Reset) => Action::LoseReply(true),
             (Course::AtWrite(..), Kind::Of(Family::Move)) => {
                 // It is brief, because another fault could interrupt it and leave the slot open.
                 let stop = is_harsh.then_some(Span::from_millis(self.length_ms / 10));
-                Extension::MoveSlot { is_set: true, is_half: is_harsh, stop }.into()
+                Action::MoveSlot { is_set: true, is_half: is_harsh, stop }
             }
             _ => return None,
         })

@@ -188,7 +188,7 @@ mod tests {
 
     #[test]
     fn every_version_is_found_by_its_name_and_stands_in_its_place() {
-        for (index, (version, name, meaning)) in Version::ALL.iter().enumerate() {
+        for (index, (version, name, _)) in Version::ALL.iter().enumerate() {
             assert_eq!(*version as usize, index);
             assert_eq!(Version::named(name), Some(*version));
         }

@@ -35,7 +35,7 @@ pub(super) fn for_losses(run: &Summary, scenario: &Scenario) -> Vec<Candidate> {
     let is_by_restart = has_lost_data || has(&[EmptySuccessor, FullResync, NoCopyLeft, OldSnapshot]);
     let has_bad_successor =
         has(&[StaleSuccessor, ForeignSuccessor]) || (has_lost_data && has_event(EventKind::Promoted));
-    let has_long_syncs = scenario.data().is_some() && has_bad_successor && has_event(EventKind::FullResync);
+    let has_long_syncs = scenario.data.is_some() && has_bad_successor && has_event(EventKind::FullResync);
     let timeout_ms = settings.cluster_node_timeout.unsigned_abs();
     let time = |ms: u64| Span::from_millis(ms).to_string();
 

@@ -1,7 +1,7 @@
 //! The end of a shift: its repairs, and an audit, which checks what no invariant looks at.
 
 pub(super) use rcsim_scenario::AuditDemand as Demand;
-use rcsim_scenario::{Action, AuditShutdown, Awaited, Extension, Origin, State};
+use rcsim_scenario::{Action, AuditShutdown, Awaited, Origin, State};
 
 use super::actions::{command, event, host, pause, restart, states};
 use super::script::Script;
@@ -45,9 +45,8 @@ pub(super) fn run(script: &mut Script<'_, '_>, demand: Demand) {
     script.origin = Origin::Audit;
     // A user's settings or versions might rightly change the result.
     let demand = if script.setup.is_standard { demand } else { Demand::Nothing };
-    let id = script.add_program(|terminal| {
-        Extension::Audit { demand, rounds: rounds as u32, shutdown, terminal }.into()
-    });
+    let id =
+        script.add_program(|terminal| Action::Audit { demand, rounds: rounds as u32, shutdown, terminal });
     let settling_ms = rounds * (ROUND_MS + NODE_MS * nodes.len() as u64);
     if shutdown != AuditShutdown::None {
         let mut all_exits = event("exited", None, None);

@@ -1,8 +1,8 @@
 //! The timeline under construction: when the next entry acts, how long faults last, and which nodes they hit.
 
 use rcsim_scenario::{
-    Action, Aim, Awaited, END_OF, Entry, Expectation, MessageAim, Origin, PlannedEntry, ReplyPattern,
-    RestartChange, Rollout, RunEnd, Scenario, Span, Target, When,
+    Action, Aim, Awaited, Entry, Expectation, MessageAim, Origin, Predecessor, ReplyPattern, RestartChange,
+    Rollout, RunEnd, Scenario, Span, Target, When,
 };
 
 use super::actions::{cli, command, event, failover_recipients, host, list, pause, restart};
@@ -69,7 +69,7 @@ impl<'a, 'd> Script<'a, 'd> {
     /// Adds an entry. Unless the start is changed, the next entry follows it at once.
     pub(super) fn add(&mut self, action: Action) {
         let entry = self.next_entry(action.kind().word(), action);
-        self.scenario.push_planned(entry);
+        self.scenario.timeline.push(entry);
     }
 
     /// Adds a fault that ends by itself; a process that it ends is restarted.
@@ -78,8 +78,8 @@ impl<'a, 'd> Script<'a, 'd> {
     }
 
     fn add_lasting(&mut self, action: Action, aim: Option<Aim>, length_ms: u64) {
-        let fault = PlannedEntry { aim, ..self.next_entry(action.kind().word(), action) };
-        self.push_all(fault.lasting(ms(length_ms)));
+        let fault = Entry { aim, ..self.next_entry(action.kind().word(), action) };
+        self.scenario.timeline.extend(fault.lasting(ms(length_ms)));
         self.end_ms = self.end_ms.max(self.now_ms + length_ms);
     }
 
@@ -90,22 +90,17 @@ impl<'a, 'd> Script<'a, 'd> {
 
     pub(super) fn kill_child(&mut self, node: &str) {
         let crash = self.next_entry("crash", Action::Crash(host(node)));
-        self.scenario.push_planned(PlannedEntry { aim: Some(Aim::Child), ..crash });
+        self.scenario.timeline.push(Entry { aim: Some(Aim::Child), ..crash });
     }
 
     /// Adds a fault that begins when the last one ends. The next entry does not wait for it.
     pub(super) fn add_at_end_of_last(&mut self, action: Action, length_ms: u64) {
         let last = self.last_id.as_ref().expect("a fault has been added");
         let id = format!("{last}-sequel");
-        let when = after_all(vec![format!("{END_OF}{last}")]);
-        self.push_all(self.drawn_entry(id, when, action).lasting(ms(length_ms)));
+        let when = after_all(vec![Predecessor::end_of(last)]);
+        let fault = self.drawn_entry(id, when, action);
+        self.scenario.timeline.extend(fault.lasting(ms(length_ms)));
         self.end_ms += length_ms;
-    }
-
-    fn push_all(&mut self, entries: Vec<PlannedEntry>) {
-        for entry in entries {
-            self.scenario.push_planned(entry);
-        }
     }
 
     /// Notes an action for [`Script::send_repairs`].
@@ -121,8 +116,8 @@ impl<'a, 'd> Script<'a, 'd> {
             entry.action.length().is_some() || matches!(entry.action, Action::Restart { .. })
         };
         let ends =
-            self.scenario.timeline.iter().filter(is_lasting).map(|entry| format!("{END_OF}{}", entry.id));
-        self.next = after_all(ends.chain(self.last_id.clone()).collect());
+            self.scenario.timeline.iter().filter(is_lasting).map(|entry| Predecessor::end_of(&entry.id));
+        self.next = after_all(ends.chain(self.last_start()).collect());
         self.now_ms = self.now_ms.max(self.end_ms);
         self.wait(1000);
         self.mark();
@@ -152,17 +147,18 @@ impl<'a, 'd> Script<'a, 'd> {
     /// Adds a restart with further changes.
     pub(super) fn restart_with(&mut self, node: &str, change: RestartChange) {
         let entry = self.next_entry("restart", restart(host(node)));
-        self.scenario.push_planned(PlannedEntry { restart_change: change, ..entry });
+        self.scenario.timeline.push(Entry { restart_change: change, ..entry });
     }
 
     /// Adds the steps of a rollout of these nodes.
     pub(super) fn add_rollout(&mut self, rollout: &Rollout, nodes: Vec<String>) {
         let mark = self.next_entry("rollout", Action::Check(Vec::new()));
-        self.push_all(mark.rolling_out(rollout, nodes, &self.scenario.cluster.members()));
+        let steps = rollout.steps(&mark, nodes, &self.scenario.cluster.members());
+        self.scenario.timeline.extend(steps);
     }
 
     /// Gives an action its id and its start.
-    fn next_entry(&mut self, word: &str, action: Action) -> PlannedEntry {
+    fn next_entry(&mut self, word: &str, action: Action) -> Entry {
         self.count += 1;
         let label = match &self.origin {
             Origin::Drill(name) => name,
@@ -184,13 +180,17 @@ impl<'a, 'd> Script<'a, 'd> {
         self.drawn_entry(id, when, action)
     }
 
-    fn drawn_entry(&self, id: String, when: When, action: Action) -> PlannedEntry {
+    fn drawn_entry(&self, id: String, when: When, action: Action) -> Entry {
         // A random entry may have no effect, so the scenario does not demand one.
-        PlannedEntry { origin: self.origin.clone(), must_fire: false, ..PlannedEntry::new(id, when, action) }
+        Entry { origin: self.origin.clone(), must_fire: false, ..Entry::new(id, when, action) }
+    }
+
+    fn last_start(&self) -> Option<Predecessor> {
+        self.last_id.as_ref().map(Predecessor::start_of)
     }
 
     fn follow_last(&mut self, awaits: Awaited, within: Option<Span>, after: Span) {
-        self.next = When::Following { since: Vec::from_iter(self.last_id.clone()), awaits, within, after };
+        self.next = When::Following { since: Vec::from_iter(self.last_start()), awaits, within, after };
     }
 
     /// Sends a command, given as words with spaces between them.
@@ -272,7 +272,7 @@ impl<'a, 'd> Script<'a, 'd> {
 
     /// Starts the next entry after the last one, and after the end of another, which takes this long at most.
     pub(super) fn start_after_end_of(&mut self, id: &str, longest_ms: u64) {
-        self.next = after_all(self.last_id.iter().cloned().chain([format!("{END_OF}{id}")]).collect());
+        self.next = after_all(self.last_start().into_iter().chain([Predecessor::end_of(id)]).collect());
         self.now_ms += longest_ms;
     }
 
@@ -417,7 +417,7 @@ impl<'a, 'd> Script<'a, 'd> {
     }
 }
 
-fn after_all(since: Vec<String>) -> When {
+fn after_all(since: Vec<Predecessor>) -> When {
     When::Following { since, awaits: Awaited::Nothing, within: None, after: Span::ZERO }
 }
 

@@ -3,8 +3,8 @@
 use rcsim_protocol::Version;
 use rcsim_protocol::settings::Release;
 use rcsim_scenario::{
-    ClientSpec, Cluster, Count, DiskSpec, Distribution, Expectation, NetworkSpec, NodeOverride, ProcessSpec,
-    Rate, Ratio, Scenario, Shift, SlotRange, Span,
+    ClientSpec, Cluster, DiskSpec, Distribution, Expectation, LostWrites, NetworkSpec, NodeOverride,
+    ProcessSpec, Rate, Ratio, Scenario, Shift, SlotRange, Span,
 };
 
 use super::atomic_moves::Dialect;
@@ -156,13 +156,19 @@ impl Setup {
             timeline: Vec::new(),
             nemesis: None,
             expect: Vec::new(),
+            data: None,
+            hosts: Vec::new(),
+            request_faults: None,
+            end: None,
+            included_bugs: Vec::new(),
+            exercise: None,
             ..template.clone()
         };
         if self.theme.sequence != Sequence::Orderly {
             self.draw_devices(&mut scenario, dice);
         } else if !self.clients.is_empty() && self.versions.is_empty() {
             // MIGRATE to an older version fails, and an operator who goes on then loses keys.
-            let no_loss = Expectation::LostAcknowledgedWrites { count: Count::NONE, because: None };
+            let no_loss = Expectation::LostAcknowledgedWrites(LostWrites::NONE);
             scenario.expect = vec![no_loss, Expectation::Linearizable(true)];
         }
         (self.theme.adapt)(&mut scenario, dice);

@@ -22,7 +22,7 @@ impl Steering {
             |rule: &Avoidance| scenario.draws_everything() && rule.releases.contains(release.into());
         let (included, avoided) = bugs()
             .filter(|bug| bug.avoidance.as_ref().is_some_and(applies))
-            .partition(|bug| scenario.included_bugs().iter().any(|name| means(name, bug)));
+            .partition(|bug| scenario.included_bugs.iter().any(|name| means(name, bug)));
         Steering { avoided, included }
     }
 
@@ -32,7 +32,7 @@ impl Steering {
     /// A message, if no plan of the scenario would avoid one of them.
     pub fn check(scenario: &Scenario) -> Result<(), String> {
         let avoidable = || bugs().filter(|bug| bug.avoidance.is_some());
-        for name in scenario.included_bugs() {
+        for name in &scenario.included_bugs {
             if !scenario.draws_everything() {
                 return Err(format!(
                     "cannot include the bug \"{name}\": only the nemesis \"everything\" avoids bugs"

@@ -5,7 +5,7 @@ use rcsim_observe::summary::FaultLedger;
 use rcsim_observe::{Summary, Verdict};
 use rcsim_protocol::Version;
 use rcsim_protocol::settings::Release;
-use rcsim_scenario::{Action, Argument, ConfigFile, Diagnostics, Scenario, Target, When};
+use rcsim_scenario::{Action, Argument, ConfigFile, Diagnostics, Predecessor, Scenario, Target, When};
 
 use super::dice::Dice;
 use super::draw_in_theme;
@@ -135,7 +135,9 @@ fn an_audit_waits_for_manual_failovers_to_time_out_only_if_the_plan_has_one() {
             let waits = matches!(&wait.when, When::Following { after, .. } if after.as_millis() >= 5000);
             let fails_over = commands(&plan).iter().any(|(_, line)| line.contains(" FAILOVER"));
             assert_eq!(waits, fails_over, "seed {seed} of {}", theme.name);
-            assert!(matches!(&audit.when, When::Following { since, .. } if since.contains(&wait.id)));
+            assert!(
+                matches!(&audit.when, When::Following { since, .. } if since.contains(&Predecessor::start_of(&wait.id)))
+            );
             assert_eq!(plan.cluster.config_file, ConfigFile::Writable, "it sends CONFIG REWRITE");
             seen[usize::from(waits)] = true;
         }

@@ -2,7 +2,7 @@
 
 use rcsim_observe::audit::{AuditReport, AuditStage, Flaw};
 use rcsim_observe::{FindingFacts, WorldView};
-use rcsim_scenario::{AuditDemand, PlannedEntry};
+use rcsim_scenario::{AuditDemand, Entry};
 use rcsim_world::World;
 
 use super::miss::{Miss, MissedExpectation};
@@ -76,7 +76,7 @@ impl Audits {
     }
 }
 
-fn demand_of(entry: &PlannedEntry) -> Option<AuditDemand> {
+fn demand_of(entry: &Entry) -> Option<AuditDemand> {
     entry.audit_demand().filter(|demand| *demand != AuditDemand::Nothing)
 }
 
@@ -104,13 +104,7 @@ impl Progress {
         }
     }
 
-    fn finish(
-        &self,
-        entry: &PlannedEntry,
-        now_ns: u64,
-        excuse: Option<String>,
-        all: &mut ExpectationResults,
-    ) {
+    fn finish(&self, entry: &Entry, now_ns: u64, excuse: Option<String>, all: &mut ExpectationResults) {
         let text = format!("{} finds nothing wrong", entry.id);
         if self.failure.is_none() && self.has_ended {
             let Some(obstacle) = &self.obstacle else {

@@ -1,6 +1,6 @@
 //! Finds the missed expectations that a run could still have met, had it not been stopped by its budget or by the user.
 
-use rcsim_scenario::Expectation;
+use rcsim_scenario::{Expectation, LostWrites};
 
 use super::miss::Miss;
 
@@ -8,12 +8,11 @@ use super::miss::Miss;
 /// far, if it is about the operations of clients.
 pub(super) fn may_still_hold(spec: &Expectation, miss: Miss, number: u64) -> bool {
     match spec {
-        Expectation::Seen { count, .. } if spec.lost_writes().is_some() => number < count.at_least,
         Expectation::Eventually { .. }
         | Expectation::Event { .. }
         | Expectation::Seen { .. }
         | Expectation::Never { .. } => miss == Miss::Unseen,
-        Expectation::LostAcknowledgedWrites { count, .. }
+        Expectation::LostAcknowledgedWrites(LostWrites { count, .. })
         | Expectation::Answered { count, .. }
         | Expectation::StaleReads { count, .. } => number < count.at_least,
         Expectation::Linearizable(wanted) => !wanted,
@@ -29,13 +28,13 @@ pub(super) fn may_still_hold(spec: &Expectation, miss: Miss, number: u64) -> boo
 mod tests {
     use rcsim_scenario::Count;
 
-    use super::{Expectation, Miss, may_still_hold};
+    use super::{Expectation, LostWrites, Miss, may_still_hold};
 
     #[test]
     fn more_time_can_raise_a_count_but_not_lower_it() {
         let count = Count { at_least: 2, at_most: Some(5) };
         for spec in [
-            Expectation::LostAcknowledgedWrites { count, because: None },
+            Expectation::LostAcknowledgedWrites(LostWrites { count, ..LostWrites::NONE }),
             Expectation::Answered { count, client: None },
             Expectation::StaleReads { count, client: None },
         ] {

@@ -69,9 +69,6 @@ impl TrackedExpectation {
         if let Some(judged) = &self.judged {
             return evaluation(self.miss, judged.clone());
         }
-        if let Some(wanted) = self.spec.lost_writes() {
-            return plain(counted(wanted.count, self.tally.number));
-        }
         match &self.spec {
             Expectation::Eventually { .. } => match self.bound.outcome() {
                 None => evaluation(
@@ -87,7 +84,7 @@ impl TrackedExpectation {
             }
             Expectation::Never { .. } => plain(seen_often(Count::NONE, self.seen)),
             Expectation::Finding(id) => plain(shown(id, end.findings)),
-            Expectation::LostAcknowledgedWrites { .. } => unreachable!("lost writes are counted above"),
+            Expectation::LostAcknowledgedWrites(wanted) => plain(counted(wanted.count, self.tally.number)),
             Expectation::Answered { count, .. } | Expectation::StaleReads { count, .. } => {
                 plain(counted(*count, self.tally.number))
             }
@@ -108,10 +105,8 @@ impl TrackedExpectation {
 impl RunEnd<'_> {
     /// The operations that an expectation counts.
     fn tally_for(&self, spec: &Expectation) -> Tally {
-        if let Some(wanted) = spec.lost_writes() {
-            return Tally::of(lost(wanted, self.ledger));
-        }
         match spec {
+            Expectation::LostAcknowledgedWrites(wanted) => Tally::of(lost(*wanted, self.ledger)),
             Expectation::Answered { client, .. } | Expectation::Availability { client, .. } => {
                 let (number, out_of) = self.answered(client.as_deref());
                 Tally { number, out_of }

@@ -5,7 +5,7 @@
 use rcsim_observe::program_failure::ProgramFailure;
 use rcsim_observe::summary::ProgramRun;
 use rcsim_observe::{Application, Shortfall};
-use rcsim_scenario::{ActionKind, PlannedEntry, ProgramSpec};
+use rcsim_scenario::{ActionKind, Entry, ProgramSpec};
 use rcsim_world::ProgramFacts;
 
 use super::programs::{printed, quote, wrong_end, wrong_output};
@@ -29,7 +29,7 @@ struct Failure {
 }
 
 pub(super) fn judge(end: &RunEnd<'_>, all: &mut ExpectationResults) {
-    let entries = || end.world.plan().iter().filter(|entry| entry.kind == ActionKind::Exec);
+    let entries = || end.world.plan().iter().filter(|entry| entry.kind() == ActionKind::Exec);
     let has_exited = |run: &ProgramRun| run.ended.is_some() && !facts_of(run, end).was_killed;
     let has_any_exited = entries().any(|entry| runs_of(entry, end).into_iter().any(has_exited));
     for entry in entries() {
@@ -85,7 +85,7 @@ pub(super) fn judge(end: &RunEnd<'_>, all: &mut ExpectationResults) {
     }
 }
 
-fn runs_of<'a>(entry: &PlannedEntry, end: &RunEnd<'a>) -> Vec<&'a ProgramRun> {
+fn runs_of<'a>(entry: &Entry, end: &RunEnd<'a>) -> Vec<&'a ProgramRun> {
     end.world.programs().iter().filter(|run| run.id == entry.id).collect()
 }
 
@@ -95,7 +95,7 @@ fn facts_of(run: &ProgramRun, end: &RunEnd<'_>) -> ProgramFacts {
 }
 
 fn add_failure(
-    entry: &PlannedEntry,
+    entry: &Entry,
     application: Option<&Application>,
     text: String,
     Failure { miss, at_ns, effect, seen, case, shortfall }: Failure,

@@ -195,7 +195,7 @@ impl Expectations {
 
     fn note_edge(&mut self, edge: &EntryEdge, world: &World) {
         let entry = &world.plan()[edge.entry as usize];
-        let is_fault = entry.kind.is_fault();
+        let is_fault = entry.kind().is_fault();
         for item in &mut self.items {
             if edge.edge == Edge::Begin {
                 item.bound.released();
@@ -214,7 +214,7 @@ impl Expectations {
 
     fn note_reply(&mut self, command: &CommandResult, world: &World, now_ns: u64) {
         let entry = &world.plan()[command.entry as usize];
-        let Some(Action::Command { argv, reply: Some(pattern), .. }) = entry.basic() else { return };
+        let Action::Command { argv, reply: Some(pattern), .. } = &entry.action else { return };
         let label = format!("{} on {}", entry.id, command.node);
         let verdict = match &command.reply {
             None => Err("no reply".to_owned()),
@@ -253,15 +253,13 @@ impl Expectations {
                 let client = number_of(client.as_deref(), &world.scenario().clients);
                 answered(client, operations, &world.client_failures(now_ns))
             };
-            if let Some(wanted) = expectation.lost_writes() {
-                clients.ledger.count(&world.at(now_ns));
-                item.tally = Tally::of(lost(wanted, clients.ledger));
-                item.judged = Some(counted(wanted.count, item.tally.number));
-                item.unknown_losses = unobservable::obstacle_to_losses(expectation, clients.ledger);
-                self.items.push(item);
-                continue;
-            }
             match expectation {
+                Expectation::LostAcknowledgedWrites(wanted) => {
+                    clients.ledger.count(&world.at(now_ns));
+                    item.tally = Tally::of(lost(*wanted, clients.ledger));
+                    item.judged = Some(counted(wanted.count, item.tally.number));
+                    item.unknown_losses = unobservable::obstacle_to_losses(expectation, clients.ledger);
+                }
                 Expectation::Eventually { within, .. } => item.bound.arm(now_ns + within.as_nanos()),
                 Expectation::Event { .. } | Expectation::Never { .. } | Expectation::Seen { .. } => {
                     item.seen = item.events.as_ref().map_or(0, |wanted| self.sightings.count(wanted, world));

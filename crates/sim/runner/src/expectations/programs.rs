@@ -17,7 +17,7 @@ const LONGEST_QUOTE: usize = 200;
 /// Evaluates these expectations for every redis-cli and script of the timeline.
 pub(super) fn judge(world: &World, now_ns: u64) -> Vec<Judged> {
     let mut judged = Vec::new();
-    for entry in world.plan().iter().filter(|entry| entry.kind != ActionKind::Exec) {
+    for entry in world.plan().iter().filter(|entry| entry.kind() != ActionKind::Exec) {
         let Some(ProgramSpec { exit, prints, .. }) = entry.program() else { continue };
         let runs = Vec::from_iter(world.programs().iter().enumerate().filter(|(_, run)| run.id == entry.id));
         if runs.is_empty() && (exit.is_some() || !prints.is_empty()) {

@@ -1,15 +1,12 @@
 //! Describes expectations in words.
 
 use rcsim_scenario::{
-    Anchor, Count, Edge, EventFilter, Expectation, FaultRef, LostWrites, NodeRole, PlannedEntry,
-    ReplyPattern, SlotRange, State, Target,
+    Anchor, Count, Edge, Entry, EventFilter, Expectation, FaultRef, LostWrites, NodeRole, ReplyPattern,
+    SlotRange, State, Target,
 };
 
 /// The expectation as a sentence.
 pub(super) fn of(spec: &Expectation) -> String {
-    if let Some(wanted) = spec.lost_writes() {
-        return lost_writes(wanted);
-    }
     match spec {
         Expectation::Eventually { state: wanted, node, within, of } => {
             format!("{} within {within} of {}", state(*wanted, node.as_ref()), since(of.as_ref()))
@@ -27,7 +24,7 @@ pub(super) fn of(spec: &Expectation) -> String {
             format!("{} {seen}{}", event_kind(event), at(event.node.as_ref()))
         }
         Expectation::Finding(id) => finding(id),
-        Expectation::LostAcknowledgedWrites { .. } => unreachable!("lost writes are described above"),
+        Expectation::LostAcknowledgedWrites(wanted) => lost_writes(*wanted),
         Expectation::Answered { client, count: number } => {
             format!("{} operations of {} are answered", range(*number), whose(client.as_deref()))
         }
@@ -135,9 +132,9 @@ pub(super) fn pattern(pattern: &ReplyPattern) -> String {
 }
 
 /// Whether an anchor refers to this entry.
-pub(super) fn is_meant(anchor: &Anchor, entry: &PlannedEntry) -> bool {
+pub(super) fn is_meant(anchor: &Anchor, entry: &Entry) -> bool {
     match &anchor.fault {
-        FaultRef::Kind(kind) => *kind == entry.kind,
+        FaultRef::Kind(kind) => *kind == entry.kind(),
         FaultRef::Id(id) => *id == entry.id,
     }
 }

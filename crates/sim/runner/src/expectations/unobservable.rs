@@ -13,7 +13,7 @@ use super::RunEnd;
 pub(super) fn obstacle_to_expectation(spec: &Expectation, seen: u64, end: &RunEnd<'_>) -> Option<String> {
     let fact = |fact, node| end.obstacle(&[Observable::Fact(fact)], node);
     match spec {
-        _ if spec.lost_writes().is_some() => end.obstacle(WriteLedger::NEEDS, None),
+        Expectation::LostAcknowledgedWrites(_) => end.obstacle(WriteLedger::NEEDS, None),
         Expectation::Answered { .. }
         | Expectation::Availability { .. }
         | Expectation::StaleReads { .. }
@@ -35,9 +35,7 @@ pub(super) fn obstacle_to_expectation(spec: &Expectation, seen: u64, end: &RunEn
         }
         Expectation::Owner { .. } => fact(Fact::NodeTable, None),
         Expectation::Role { node, .. } => fact(Fact::NodeTable, Some(node)),
-        Expectation::LostAcknowledgedWrites { .. } | Expectation::StaleReads { .. } => {
-            end.obstacle(WriteLedger::NEEDS, None)
-        }
+        Expectation::StaleReads { .. } => end.obstacle(WriteLedger::NEEDS, None),
         Expectation::Finding(id) if super::counts::shown(id, end.findings).is_err() => {
             obstacle_to_finding(id, end)
         }
@@ -76,7 +74,10 @@ pub(super) fn stalled_entry(end: &RunEnd<'_>) -> Option<(String, String)> {
 
 fn obstacle_to_trigger(when: &When, end: &RunEnd<'_>) -> Option<String> {
     match when {
-        When::At(_) | When::Every { .. } | When::Following { awaits: Awaited::Nothing, .. } => None,
+        When::At(_)
+        | When::Every { .. }
+        | When::OnRequest { .. }
+        | When::Following { awaits: Awaited::Nothing | Awaited::Request { .. }, .. } => None,
         When::On { event, node, .. } => {
             end.obstacle(&[Observable::Event(EventKind::named(event)?)], node.as_ref())
         }

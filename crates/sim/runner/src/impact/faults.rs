@@ -12,7 +12,7 @@ use rcsim_observe::impact::{Downtime, FaultImpact, FaultOutcome};
 use rcsim_observe::summary::Failover;
 use rcsim_observe::{ActionKind, Event, Harm, LossCause, Record};
 use rcsim_protocol::SharedSort;
-use rcsim_scenario::PlannedEntry;
+use rcsim_scenario::Entry;
 
 use super::Results;
 use super::requests::RequestLog;
@@ -55,7 +55,7 @@ struct Execution {
 
 impl FaultLog {
     /// Handles a record. If a fault that may cut a path begins or ends with it, returns whether one is active now.
-    pub(super) fn observe(&mut self, record: &Record, timeline: &[PlannedEntry]) -> Option<bool> {
+    pub(super) fn observe(&mut self, record: &Record, timeline: &[Entry]) -> Option<bool> {
         let (Event::FaultStarted { fault } | Event::FaultEnded { fault }) = record.event else { return None };
         self.read_new_entries(timeline);
         let fault = fault as usize;
@@ -107,10 +107,10 @@ impl FaultLog {
         }
     }
 
-    fn read_new_entries(&mut self, timeline: &[PlannedEntry]) {
+    fn read_new_entries(&mut self, timeline: &[Entry]) {
         let added = timeline[self.entries_read..].iter().filter(|entry| entry.checks().is_none());
         self.entries.extend(added.map(|entry| LoggedEntry {
-            kind: entry.kind,
+            kind: entry.kind(),
             disturbs: disturbs(entry),
             active: VecDeque::new(),
         }));

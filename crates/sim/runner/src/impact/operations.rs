@@ -5,7 +5,7 @@ use rcsim_observe::reason::{SlotMark, SlotMigrationFailure};
 use rcsim_observe::summary::ProgramRun;
 use rcsim_observe::{Event, Place, WorldView};
 use rcsim_protocol::{Reply, SharedSort};
-use rcsim_scenario::{Action, Argument, PlannedEntry, ReplyPattern};
+use rcsim_scenario::{Action, Argument, Entry, ReplyPattern};
 use rcsim_world::CommandResult;
 
 /// The exit status after SIGKILL.
@@ -20,9 +20,9 @@ pub(super) struct OperationLog {
 }
 
 impl OperationLog {
-    pub(super) fn note_result(&mut self, result: &CommandResult, timeline: &[PlannedEntry]) {
+    pub(super) fn note_result(&mut self, result: &CommandResult, timeline: &[Entry]) {
         let entry = &timeline[result.entry as usize];
-        let Some(Action::Command { argv, reply: expected, .. }) = entry.basic() else { return };
+        let Action::Command { argv, reply: expected, .. } = &entry.action else { return };
         let name = command_name(argv);
         let failure = match (&result.reply, expected) {
             (Some(Reply::Error(text)), Some(ReplyPattern::Error(start) | ReplyPattern::Equals(start)))
@@ -64,7 +64,7 @@ impl OperationLog {
     pub(super) fn all(
         &self,
         programs: &[ProgramRun],
-        timeline: &[PlannedEntry],
+        timeline: &[Entry],
         end_ns: u64,
     ) -> Vec<FailedOperation> {
         let mut all = self.failures.clone();
@@ -78,13 +78,13 @@ impl OperationLog {
     }
 }
 
-fn failure_of(program: &ProgramRun, timeline: &[PlannedEntry], end_ns: u64) -> Option<FailedOperation> {
+fn failure_of(program: &ProgramRun, timeline: &[Entry], end_ns: u64) -> Option<FailedOperation> {
     let status = program.ended.map(|end| end.status);
     let error = printed_error(program);
     if status == Some(0) && error.is_none() {
         return None;
     }
-    let (tool, expected, task) = match timeline.iter().find(|entry| entry.id == program.id)?.basic()? {
+    let (tool, expected, task) = match &timeline.iter().find(|entry| entry.id == program.id)?.action {
         Action::Cli { prints, .. } if status == Some(0) && !prints.is_empty() => return None,
         Action::Cli { exit, .. } => {
             ("redis-cli", exit, program.line.split(' ').skip_while(|word| *word != "--cluster").nth(1))

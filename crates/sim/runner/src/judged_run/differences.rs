@@ -4,7 +4,7 @@
 use rcsim_observe::circumstances::KnownDifference;
 use rcsim_observe::summary::FaultLedger;
 use rcsim_observe::{EventKind, Place, WorldView};
-use rcsim_scenario::{Action, Argument, PlannedEntry, ReplyPattern};
+use rcsim_scenario::{Action, Argument, Entry, ReplyPattern};
 use rcsim_world::{At, World};
 
 /// From so many nodes on, a real node spends much of its time on suspected nodes.
@@ -19,8 +19,7 @@ pub(super) fn touched(world: &World, view: At<'_>, faults: &[FaultLedger]) -> Ve
     if saturates_real_nodes(nodes, suspicions) {
         all.push(KnownDifference::ProcessorTime);
     }
-    let has_run =
-        |entry: &&PlannedEntry| faults.iter().any(|it| it.id == entry.id && !it.started_ns.is_empty());
+    let has_run = |entry: &&Entry| faults.iter().any(|it| it.id == entry.id && !it.started_ns.is_empty());
     let mut expected = world.plan().iter().filter_map(|entry| Some((entry, expected_reply(entry)?)));
     let is_model = |place: u32| view.node(Place(place)).is_some_and(|node| !node.is_binary());
     if let Some((entry, command)) = expected.find(|(entry, _)| has_run(entry))
@@ -37,9 +36,9 @@ fn saturates_real_nodes(nodes: u64, suspicions: u64) -> bool {
 }
 
 /// The name of an entry's command, if the entry expects the very text of a reply that differs by design.
-fn expected_reply(entry: &PlannedEntry) -> Option<String> {
+fn expected_reply(entry: &Entry) -> Option<String> {
     let Action::Command { argv, reply: Some(ReplyPattern::Equals(_) | ReplyPattern::StartsWith(_)), .. } =
-        entry.basic()?
+        &entry.action
     else {
         return None;
     };

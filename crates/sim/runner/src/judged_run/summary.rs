@@ -12,7 +12,7 @@ use rcsim_observe::{
     Operation, Place, Record, RunDetails, WorldView,
 };
 use rcsim_protocol::SharedSort;
-use rcsim_scenario::{Expectation, Extension, PlannedAction, Scenario};
+use rcsim_scenario::{Action, Expectation, Scenario};
 use rcsim_world::{Tally, World};
 
 use super::{JudgedRun, final_views};
@@ -298,9 +298,9 @@ fn circumstances_of_plan(world: &World) -> Circumstances {
         }
     }
     for entry in world.plan().iter() {
-        let awaited = entry.request.iter().map(|(filter, nth)| (entry.id.clone(), filter.to_string(), *nth));
+        let awaited = entry.when.request().map(|(filter, nth)| (entry.id.clone(), filter.to_string(), nth));
         all.awaited_requests.extend(awaited);
-        if let PlannedAction::Extension(Extension::Exec { variables, .. }) = &entry.action {
+        if let Action::Exec { variables, .. } = &entry.action {
             all.inherited_variables
                 .extend(variables.iter().filter(|it| it.value.is_none()).map(|it| it.name.clone()));
         }

@@ -2,7 +2,7 @@
 
 /// Declares a struct that stands in the format as an object; the text behind `=` is its name in messages and in the
 /// documentation. After `where` it says how its keys depend on each other. Fields under `also` have no key, and are read
-/// and written by hand. So are the keys under `keys`, which have no field: a released struct cannot get one.
+/// and written by hand. So are the keys under `keys`, which have no field, because reading resolves them.
 macro_rules! object {
     (
         $(#[doc = $about:literal])+
@@ -67,7 +67,7 @@ macro_rules! object {
 /// * `Name { field: Type = key, … }`. Keys that stand in an object of their own are written as
 ///   `"title" { //! about it … field: Type = key, … } = key`, and are fields like the others.
 /// * `Name by Keys { field: Type, … }`: its keys are those of the object `Keys`, which `From` converts in both directions.
-///   Released variants cannot get new fields, so a variant for a new key follows under `also`.
+///   Further variants with the same first key follow under `also`.
 ///
 /// A variant under `also` without `by` is no object, and is read and written by hand. `[Kind]` behind the name of the enum
 /// names an enum that has the same variants without fields, and adds the method `variant_kind`.

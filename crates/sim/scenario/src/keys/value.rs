@@ -118,7 +118,7 @@ impl KeyValue for Anchor {
 
     fn read(node: &TreeNode, _: &ValueKind, reading: &mut Reading<'_>) -> Option<Anchor> {
         let mut anchor = words::anchor(node.text()?).ok()?;
-        // A file that is older than an extension may have its word as an id.
+        // A file that is older than an action may have its word as an id.
         if let FaultRef::Kind(kind) = anchor.fault
             && reading.entry_ids.contains(kind.word())
         {
@@ -354,7 +354,7 @@ impl KeyValue for Target {
     }
 
     fn write(&self, _: &ValueKind) -> Option<Json> {
-        Some(match self.parents().unwrap_or(self) {
+        Some(match self {
             Target::List(members) => Json::List(members.iter().map(Json::text).collect()),
             single => Json::text(single),
         })

@@ -1,6 +1,7 @@
 //! The actions of a timeline: faults and their ends, commands and checks.
 //!
-//! [`Action`] is released and cannot grow. A new action is a variant of [`Extension`](super::Extension).
+//! This file has all that the scenario format needs to know of an action. `docs/internals/extending.md` has the steps for
+//! a new one.
 
 pub use rcsim_observe::ActionKind;
 use rcsim_protocol::Version;
@@ -8,8 +9,8 @@ use rcsim_protocol::bus::MessageKind;
 
 use super::action_keys::{Crashing, Healing, PoweringOff, Restarting, Stopping, WorseLink};
 use super::{
-    Argument, Bandwidth, CommandLine, Distribution, Expectation, Ppm, Ratio, ReplyPattern, Script, Shift,
-    Span, Target, Traffic,
+    Aim, Argument, AuditDemand, AuditShutdown, Bandwidth, CommandLine, Distribution, Expectation,
+    FailoverOption, Ppm, Ratio, ReplyPattern, Script, Session, Shift, Span, Target, Traffic, Variable,
 };
 use crate::json::Json;
 use crate::keys::{DeclaredKey, KeyValue, object, optional, required, variants, with_default, words};
@@ -25,7 +26,7 @@ const fn lasts() -> DeclaredKey {
 
 variants! {
     /// The action of a timeline entry. `length` is the duration of a fault. Without it, the fault lasts until it is
-    /// undone (`resume`, `heal`, `restart`) or until the final heal.
+    /// undone (`resume`, `heal`, `restart`) or until the final heal. Later releases may add variants and fields.
     #[derive(Clone, Debug, PartialEq, Eq)]
     pub enum Action [ActionKind] {
         /// A process dies.
@@ -218,6 +219,83 @@ variants! {
             /// list only marks the moment, so that other entries can wait for it with `since`.
             Vec<Expectation> = required("check", r#"[ { "state": "cluster-ok" } ]"#)
         ),
+        /// Commands on a connection that stays open.
+        Session(
+            /// Writes several commands at once to a named connection, which stays open. The replies are not kept.
+            Session = required("session", r#"{ "node": "n1", "name": "a", "commands": ["MULTI", "PING"] }"#)
+        ),
+        /// A comparison of all nodes, before and after a restart.
+        Audit {
+            /// Compares the tables, slots and data of all nodes, before and after a restart. It needs DEBUG.
+            demand: AuditDemand = required("audit", r#""health""#),
+            /// How often it looks, 2 s apart, before it reports a difference.
+            rounds: u32 = with_default("rounds", "10", "3").of(ValueKind::Whole(1, 10_000)),
+            /// How it ends the nodes. Another entry has to start them again.
+            shutdown: AuditShutdown = with_default("shutdown", r#""none""#, r#""save""#),
+            /// The terminal that runs it, as for `cli`.
+            terminal: String = with_default("as", r#""auditor""#, r#""op1""#).of(NAME),
+        },
+        /// A user's program on the simulated kernel.
+        Exec {
+            /// Runs a program of this machine with these arguments, in virtual time. It needs `--allow-exec`. `n1` works
+            /// as a host name, and `{ip-of:n1}` and the like are replaced as in `cli`.
+            words: Vec<String> = required("exec", r#"["python3", "worker.py", "n1:6379"]"#).of(TEXTS),
+            /// The host that runs it, which runs one program at a time and which faults can hit.
+            terminal: String = with_default("as", r#""app""#, r#""worker""#).of(NAME),
+            /// Its environment variables. `null` passes on the value that rcsim has, which thus stays out of all files.
+            variables: Vec<Variable> = with_default("env", "{}", r#"{ "MODE": "test", "TOKEN": null }"#),
+            /// The expected exit status.
+            exit: u8 = with_default("exit", "0", "1"),
+            /// Texts that the standard output must contain, in this order.
+            prints: Vec<String> = optional("prints", r#"["done"]"#).of(TEXTS),
+            /// Whether it may still run at the end, as a worker does.
+            is_background: bool = with_default("background", "false", "true"),
+            /// Whether the files that it writes stay on its host, for its restart and for later programs there.
+            is_persistent: bool = with_default("persistent", "false", "true"),
+        },
+        /// A lost reply.
+        LoseReply(
+            /// The node executes the request of `when`, but the connection is reset before the reply arrives.
+            bool = required("lose-reply", "true").of(ValueKind::Yes)
+        ),
+        /// A write that is acknowledged, and lost in a failover.
+        LoseWrite {
+            /// The master acknowledges the request of `when` and dies, and a replica that lacks the write takes over at
+            /// once. Only requests that change a key count.
+            is_set: bool = required("lose-write", "true").of(ValueKind::Yes),
+            /// How long the old master stays down; by default for good.
+            away: Option<Span> = optional("for", r#""5s""#),
+        },
+        /// A reset of one connection.
+        ResetConnection(
+            /// Resets the connection of the request of `when`.
+            bool = required("reset-connection", "true").of(ValueKind::Yes)
+        ),
+        /// The migration of one slot.
+        MoveSlot {
+            /// Moves the slot of the request of `when` to the next master. Only requests with a key count.
+            is_set: bool = required("move-slot", "true").of(ValueKind::Yes),
+            /// Whether the move stops after the request's first key, so that it gets ASK or TRYAGAIN.
+            is_half: bool = with_default("half", "false", "true"),
+            /// With `half`: how long the move stops; by default up to `until`.
+            stop: Option<Span> = optional("for", r#""1s""#),
+        },
+        /// A manual failover.
+        Failover {
+            /// Promotes this replica, or the first replica of this master, with CLUSTER FAILOVER.
+            who: Target = required("failover", r#""n1""#),
+            /// The option of that command.
+            option: FailoverOption = with_default("mode", r#""manual""#, r#""takeover""#),
+        },
+        /// Replicas that fall behind.
+        LagReplicas {
+            /// Delays the replication in the shards of these nodes.
+            who: Target = required("lag-replicas", r#""n1""#),
+            /// The delay.
+            by: Span = with_default("by", r#""1s""#, r#""200ms""#),
+            /// How long it lasts. By default, a `heal` or `until` ends it.
+            length: Option<Span> = optional("for", r#""5s""#),
+        },
     } also {
         /// Starts the process again as another version of the server: an upgrade, or the way back.
         Upgrade as Restart by Restarting {
@@ -351,7 +429,10 @@ macro_rules! length_of {
             | Action::Messages { length, .. }
             | Action::Clock { length, .. }
             | Action::Disk { length, .. }
-            | Action::Slow { length, .. } => Some(length),
+            | Action::Slow { length, .. }
+            | Action::LagReplicas { length, .. }
+            | Action::LoseWrite { away: length, .. }
+            | Action::MoveSlot { stop: length, .. } => Some(length),
             Action::Crash(_)
             | Action::PowerOff(_)
             | Action::Stop { .. }
@@ -363,7 +444,13 @@ macro_rules! length_of {
             | Action::Command { .. }
             | Action::Cli { .. }
             | Action::Script { .. }
-            | Action::Check(_) => None,
+            | Action::Check(_)
+            | Action::Session(_)
+            | Action::Audit { .. }
+            | Action::Exec { .. }
+            | Action::LoseReply(_)
+            | Action::ResetConnection(_)
+            | Action::Failover { .. } => None,
         }
     };
 }
@@ -383,22 +470,34 @@ macro_rules! targets_of {
             | Action::Clock { node: target, .. }
             | Action::Disk { node: target, .. }
             | Action::Slow { node: target, .. }
-            | Action::Command { node: target, .. } => vec![target],
+            | Action::Command { node: target, .. }
+            | Action::Session(Session { node: target, .. })
+            | Action::Failover { who: target, .. }
+            | Action::LagReplicas { who: target, .. } => vec![target],
             Action::Cut { from, to, .. }
             | Action::Network { between: (from, to), .. }
             | Action::Messages { between: (from, to), .. } => vec![from, to],
             Action::Partition { groups, .. } => groups.into_iter().flatten().collect(),
-            Action::Heal | Action::Cli { .. } | Action::Script { .. } | Action::Check(_) => Vec::new(),
+            Action::Heal
+            | Action::Cli { .. }
+            | Action::Script { .. }
+            | Action::Check(_)
+            | Action::Audit { .. }
+            | Action::Exec { .. }
+            | Action::LoseReply(_)
+            | Action::LoseWrite { .. }
+            | Action::ResetConnection(_)
+            | Action::MoveSlot { .. } => Vec::new(),
         }
     };
 }
 
 impl Action {
-    /// The kind of this action. Actions that are newer than this enum have the form of a `Command`, but their own kind.
+    /// The kind of this action, as the scenario spells it.
     pub const fn kind(&self) -> ActionKind {
-        match self.extension() {
-            Some(extension) => extension.variant_kind(),
-            None => self.variant_kind(),
+        match self {
+            Action::Session(Session { is_spelled_as_command: true, .. }) => ActionKind::Command,
+            _ => self.variant_kind(),
         }
     }
 
@@ -407,9 +506,51 @@ impl Action {
         let (terminal, title, exit, prints) = match self {
             Action::Cli { terminal, line, exit, prints, .. } => (terminal, line.title(), *exit, prints),
             Action::Script { terminal, script, exit, prints } => (terminal, script.title(), *exit, prints),
-            _ => return self.extension()?.program(),
+            Action::Audit { terminal, .. } => {
+                return Some(ProgramSpec {
+                    terminal,
+                    title: "the audit".to_owned(),
+                    exit: None,
+                    prints: &[],
+                });
+            }
+            Action::Exec { words, terminal, exit, prints, .. } => {
+                (terminal, shell_words::join(words), Some(*exit), prints)
+            }
+            _ => return None,
         };
         Some(ProgramSpec { terminal, title, exit, prints })
+    }
+
+    /// The words that end its line in a story, such as its Redis command, its program's command line, or the
+    /// messages that it affects.
+    pub fn details(&self, aim: Option<Aim>) -> Option<String> {
+        match self {
+            Action::Command { argv, .. } => {
+                // The quotes also let a report hide the whole of a password with spaces.
+                let quoted = |word: String| if word.contains(' ') { format!("\"{word}\"") } else { word };
+                Some(argv.iter().map(ToString::to_string).map(quoted).collect::<Vec<_>>().join(" "))
+            }
+            Action::Messages { only, count, drop, .. } => {
+                let names =
+                    only.iter().map(|traffic| traffic.word()).chain(drop.iter().map(|kind| kind.name()));
+                let names = names.map(|name| format!("{name} ")).collect::<String>();
+                let messages = match count {
+                    None => format!("{names}messages"),
+                    Some(1) => format!("the first {names}message"),
+                    Some(count) => format!("the first {count} {names}messages"),
+                };
+                Some(if let Some(Aim::Messages(aim)) = aim { messages + &aim.in_words() } else { messages })
+            }
+            Action::Crash(_) if aim == Some(Aim::Child) => Some("its forked child".to_owned()),
+            Action::Session(session) => Some(session.to_string()),
+            Action::MoveSlot { is_half, .. } => {
+                Some(if *is_half { "half of a slot" } else { "a slot" }.to_owned())
+            }
+            Action::Failover { option, .. } => Some(option.command().to_string()),
+            Action::LagReplicas { by, .. } => Some(format!("by {by}")),
+            _ => self.program().map(|program| program.title),
+        }
     }
 
     /// The grace period of `stop`.
@@ -422,38 +563,35 @@ impl Action {
 
     /// How long it lasts, where that is given.
     pub const fn length(&self) -> Option<Span> {
-        let key = match self.extension() {
-            Some(extension) => extension.length(),
-            None => length_of!(self),
-        };
-        match key {
+        match length_of!(self) {
             Some(length) => *length,
             None => None,
         }
     }
 
+    /// Whether it has the key `for`, given or not.
+    pub(crate) const fn can_have_length(&self) -> bool {
+        length_of!(self).is_some()
+    }
+
     /// The key `for` of the actions that have one.
     pub const fn length_mut(&mut self) -> Option<&mut Option<Span>> {
-        match self.extension_mut() {
-            Ok(extension) => extension.length_mut(),
-            Err(action) => length_of!(action),
-        }
+        length_of!(self)
     }
 
     /// The targets that the action names, in the order of its keys. The terminal of a program is no target.
     pub fn targets(&self) -> Vec<&Target> {
-        match self.extension() {
-            Some(extension) => extension.targets(),
-            None => Vec::into_iter(targets_of!(self)).map(|it: &Target| it.parents().unwrap_or(it)).collect(),
-        }
+        targets_of!(self)
     }
 
     /// As [`Action::targets`], to change them.
     pub fn targets_mut(&mut self) -> Vec<&mut Target> {
-        match self.extension_mut() {
-            Ok(extension) => extension.targets_mut(),
-            Err(action) => Vec::into_iter(targets_of!(action)).map(Target::nodes_mut).collect(),
-        }
+        targets_of!(self)
+    }
+
+    /// The session that it writes to, if it does.
+    pub const fn session(&self) -> Option<&Session> {
+        if let Action::Session(session) = self { Some(session) } else { None }
     }
 }
 
@@ -463,7 +601,7 @@ mod tests {
 
     #[test]
     fn every_key_of_every_action_is_read_and_written() {
-        let variants = || super::Action::VARIANTS.iter().chain(crate::Extension::VARIANTS);
+        let variants = || super::Action::VARIANTS.iter();
         let tags: Vec<&str> = variants().map(|variant| variant.tag()).collect();
         assert_eq!(tags, super::ActionKind::ALL.map(super::ActionKind::word));
         for variant in variants() {

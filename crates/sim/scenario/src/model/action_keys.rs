@@ -1,7 +1,7 @@
 //! Keys that stand for several variants of [`Action`].
 //!
-//! Released variants cannot get new fields, so `restart` with a `version`, and `network` with `messages` or `count`, are
-//! variants of their own. `for` on a fault that ends a process, and the further changes of a restart, are only declared
+//! `restart` with a `version`, and `network` with `messages` or `count`, are variants of their own.
+//! `for` on a fault that ends a process, and the further changes of a restart, are only declared
 //! here: `read/restart.rs` reads them. Likewise `aim.rs` reads `child`, `skip` and `skip-bytes`.
 
 use rcsim_protocol::Version;

@@ -1,14 +1,10 @@
 //! Keys that narrow a fault down to one chosen message, connection or process.
-//!
-//! The released variants of [`Action`](super::Action) have no fields for them, so the cluster keeps them by the id of
-//! the entry.
 
 use crate::json::Json;
 use crate::source::TreeNode;
 
 /// The part of its target that a fault hits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Aim {
     /// A `crash` kills the forked child of the process, and not the process.
     Child,
@@ -26,6 +22,19 @@ pub struct MessageAim {
     pub skip_bytes: u64,
     /// Whether a message is replaced by a reset of its connection.
     pub resets: bool,
+}
+
+impl MessageAim {
+    /// The words that follow the description of the messages.
+    pub(super) fn in_words(self) -> String {
+        let passed = match (self.skip, self.skip_bytes) {
+            (0, 0) => String::new(),
+            (messages, 0) => format!(" after {messages} more"),
+            (0, bytes) => format!(" after {bytes} bytes"),
+            (messages, bytes) => format!(" after {messages} more and {bytes} bytes"),
+        };
+        if self.resets { passed + ", by a reset" } else { passed }
+    }
 }
 
 impl Aim {

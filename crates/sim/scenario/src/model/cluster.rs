@@ -7,7 +7,7 @@ use std::net::IpAddr;
 
 use rcsim_protocol::{Gather, RuleSet, SLOT_COUNT, Version};
 
-use super::{Aim, LivenessProbe, Ppm, RestartChange, Shift, Span, Zones};
+use super::{LivenessProbe, Ppm, Shift, Span, Zones};
 use crate::keys::{completed, object, optional, required, with_default, words};
 use crate::table::{KeyRule, NAME, ValueKind};
 
@@ -45,25 +45,6 @@ object! {
         pub liveness_probe: Option<LivenessProbe> = optional("liveness-probe", r#"{ "every": "5s" }"#),
         /// Overrides for single nodes.
         pub nodes: Vec<NodeOverride> = with_default("nodes", "[]", r#"[ { "name": "n4", "clock": { "offset": "-2s" } } ]"#),
-    } also {
-        /// The further changes that `restart` entries make, by the id of the entry.
-        pub restart_changes: BTreeMap<String, RestartChange>,
-        /// The aims of the entries that have one, by the id of the entry.
-        pub aims: BTreeMap<String, Aim>,
-        /// The origins of the entries that rcsim has drawn, by the id of the entry.
-        pub origins: BTreeMap<String, super::Origin>,
-        /// The scenario's key `end`, for which the released [`Scenario`](super::Scenario) has no field.
-        pub end: Option<super::RunEnd>,
-        /// The same for its key `include-bugs`.
-        pub included_bugs: Vec<String>,
-        /// The same for its key `request-faults`.
-        pub request_faults: Option<u32>,
-        /// The same for its key `hosts`.
-        pub hosts: Vec<String>,
-        /// The same for its key `exercise`.
-        pub exercise: Option<super::Exercise>,
-        /// The same for its key `data`.
-        pub data: Option<super::DataSpec>,
     } keys {
         /// The path of a redis.conf, from the scenario's folder, with settings for all nodes; `settings` overrides them.
         /// Its passwords, users, renamed commands and addresses are left out.

@@ -21,9 +21,6 @@ pub enum Argument {
     IpOf(String),
     /// `port-of:n1`: the client port of this node.
     PortOf(String),
-    /// As the only argument: the entry is no command, but this action.
-    #[doc(hidden)]
-    Extension(Box<super::Extension>),
 }
 
 /// What the reply of a raw command must be. Replies are compared as text: a status or bulk string as it is,
@@ -61,7 +58,7 @@ impl Argument {
     /// The node that it refers to, if it does.
     pub fn node(&self) -> Option<&str> {
         match self {
-            Argument::Text(_) | Argument::Extension(_) => None,
+            Argument::Text(_) => None,
             Argument::IdOf(node) | Argument::IpOf(node) | Argument::PortOf(node) => Some(node),
         }
     }
@@ -72,7 +69,6 @@ impl fmt::Display for Argument {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Argument::Text(text) => formatter.write_str(text),
-            Argument::Extension(action) => formatter.write_str(action.variant_kind().word()),
             Argument::IdOf(node) => write!(formatter, "id-of:{node}"),
             Argument::IpOf(node) => write!(formatter, "ip-of:{node}"),
             Argument::PortOf(node) => write!(formatter, "port-of:{node}"),

@@ -4,12 +4,10 @@ use rcsim_protocol::bulk::Weight;
 
 use super::{Bandwidth, ProcessSpec, Scenario, Size, Span};
 use crate::json::Json;
-use crate::keys::{KeyValue, object, optional, required, with_default};
-use crate::read::Reading;
+use crate::keys::{object, optional, required, with_default};
 use crate::source::TreeNode;
 use crate::table::{NameOf, ValueKind};
 
-pub(super) const KEY: &str = "data";
 const FORK_KEY: &str = "fork-per-gib";
 /// The default of that key in a scenario with data. It was fitted together with [`DataRates`].
 const FORK_PER_GIB: Span = Span::from_millis(42);
@@ -126,29 +124,22 @@ fn serialised_size(memory: u64, items: u64) -> u64 {
 }
 
 impl Scenario {
-    /// Its key `data`.
-    #[doc(hidden)]
-    pub fn data(&self) -> Option<&DataSpec> {
-        self.cluster.data.as_ref()
-    }
-
-    pub(crate) fn read_data(&mut self, root: &TreeNode, reading: &mut Reading<'_>) {
-        let Some(node) = root.get(KEY) else { return };
-        self.cluster.data = reading.data(node, &self.cluster);
-        if root.get("process").and_then(|process| process.get(FORK_KEY)).is_none() {
+    /// With data, a fork takes another time by default.
+    pub(crate) fn complete_fork_time(&mut self, root: &TreeNode) {
+        if self.data.is_some() && root.get("process").and_then(|process| process.get(FORK_KEY)).is_none() {
             self.process.fork_per_gib = FORK_PER_GIB;
         }
     }
 
-    pub(super) fn write_data(&self, keys: &mut Vec<(String, Json)>) {
-        let Some(data) = self.data().and_then(|data| data.write(&DataSpec::KIND)) else { return };
-        if self.process.fork_per_gib == ProcessSpec::default().fork_per_gib {
-            // It was left out as the default, which it is not with data.
-            let mut process = self.process.write_keys();
-            process.push((FORK_KEY.to_owned(), Json::text(self.process.fork_per_gib)));
-            keys.retain(|(key, _)| key != "process");
-            keys.push(("process".to_owned(), Json::Object(process)));
+    /// Writes a fork time that was left out as the default, which it is not with data.
+    pub(super) fn write_fork_time(&self, keys: &mut Vec<(String, Json)>) {
+        if self.data.is_none() || self.process.fork_per_gib != ProcessSpec::default().fork_per_gib {
+            return;
         }
-        keys.push((KEY.to_owned(), data));
+        let mut process = self.process.write_keys();
+        process.push((FORK_KEY.to_owned(), Json::text(self.process.fork_per_gib)));
+        keys.retain(|(key, _)| key != "process");
+        let data = keys.iter().position(|(key, _)| key == "data").expect("the data are written");
+        keys.insert(data, ("process".to_owned(), Json::Object(process)));
     }
 }

@@ -5,7 +5,7 @@ use crate::json::Json;
 use crate::keys::words;
 use crate::source::TreeNode;
 
-pub(super) const KEY: &str = "end";
+const KEY: &str = "end";
 
 /// The default of `until`.
 const DEFAULT_UNTIL: Span = Span::from_secs(60);
@@ -26,33 +26,33 @@ impl Scenario {
     /// When the run ends. Unless the scenario says otherwise, it continues until every invariant has been judged if it has
     /// a nemesis or the default `until`.
     pub fn end(&self) -> RunEnd {
-        self.cluster.end.unwrap_or_else(|| self.usual_end())
+        self.end.unwrap_or_else(|| self.usual_end())
     }
 
     /// Sets when the run ends. Later changes of `until` and of the nemesis keep that.
     pub fn set_end(&mut self, end: RunEnd) {
-        self.cluster.end = Some(end);
+        self.end = Some(end);
     }
 
     fn usual_end(&self) -> RunEnd {
         if self.nemesis.is_some() || self.until == DEFAULT_UNTIL { RunEnd::Judged } else { RunEnd::Until }
     }
 
-    pub(crate) fn read_end(&mut self, root: &TreeNode) {
-        let given = root.get(KEY).and_then(TreeNode::text).and_then(RunEnd::from_word);
+    /// A scenario that gives `until` ends there, even if that is the default time. An end that is the usual one is dropped,
+    /// so that equal scenarios are equal values.
+    pub(crate) fn complete_end(&mut self, root: &TreeNode) {
         let has_fixed_end = root.get("until").is_some() && self.nemesis.is_none();
-        self.cluster.end =
-            given.or(has_fixed_end.then_some(RunEnd::Until)).filter(|end| *end != self.usual_end());
+        let end = self.end.or(has_fixed_end.then_some(RunEnd::Until));
+        self.end = end.filter(|end| *end != self.usual_end());
     }
 
-    /// The key that makes [`Scenario::read_end`] find the same end, if one is needed.
-    pub(super) fn write_end(&self) -> Option<(String, Json)> {
-        match self.end() {
-            end if end == self.usual_end() => None,
-            RunEnd::Until if self.nemesis.is_none() => {
-                Some(("until".to_owned(), Json::text(self.until.to_string())))
-            }
-            end => Some((KEY.to_owned(), Json::text(end.word()))),
+    /// Leaves the written key `end` out, or replaces it, where [`Scenario::complete_end`] finds the same end without it.
+    pub(super) fn write_end(&self, keys: &mut Vec<(String, Json)>) {
+        let Some(index) = keys.iter().position(|(key, _)| key == KEY) else { return };
+        if self.end() == self.usual_end() {
+            keys.remove(index);
+        } else if self.end() == RunEnd::Until && self.nemesis.is_none() {
+            keys[index] = ("until".to_owned(), Json::text(self.until));
         }
     }
 }

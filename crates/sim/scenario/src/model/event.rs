@@ -46,7 +46,7 @@ impl When {
             When::On { event, node, nth, .. } => Some((plain(event, node.as_ref()), *nth)),
             When::OnEvent { event, nth, .. } => Some((event.clone(), *nth)),
             When::Following { awaits: Awaited::Event { event, nth }, .. } => Some((event.clone(), *nth)),
-            When::At(_) | When::Every { .. } | When::Following { .. } => None,
+            When::At(_) | When::Every { .. } | When::OnRequest { .. } | When::Following { .. } => None,
         }
     }
 }
@@ -57,9 +57,7 @@ impl Expectation {
         match self {
             Expectation::Event { name, node, count } => Some((plain(name, node.as_ref()), *count)),
             Expectation::Never { name, node } => Some((plain(name, node.as_ref()), Count::NONE)),
-            Expectation::Seen { event, count } if self.lost_writes().is_none() => {
-                Some((event.clone(), *count))
-            }
+            Expectation::Seen { event, count } => Some((event.clone(), *count)),
             _ => None,
         }
     }

@@ -2,15 +2,11 @@
 
 use rcsim_protocol::Settings;
 
-use super::Scenario;
 use crate::code;
-use crate::json::Json;
 use crate::keys::{KeyValue, object, optional, with_default, words};
 use crate::read::Reading;
 use crate::source::TreeNode;
 use crate::table::{KeyRule, ValueKind};
-
-pub(super) const KEY: &str = "exercise";
 
 object! {
     /// What a learner may change. The scenario's `description` is the task, and its expectations are the goals.
@@ -49,26 +45,15 @@ words! {
     }
 }
 
-impl Scenario {
-    /// Its key `exercise`.
-    #[doc(hidden)]
-    pub fn exercise(&self) -> Option<&Exercise> {
-        self.cluster.exercise.as_ref()
-    }
-
-    pub(crate) fn read_exercise(&mut self, root: &TreeNode, reading: &mut Reading<'_>) {
-        let Some(node) = root.get(KEY) else { return };
-        self.cluster.exercise = Exercise::read(node, &Exercise::KIND, reading);
+impl Reading<'_> {
+    /// The settings of an exercise must exist.
+    pub(crate) fn check_exercise(&mut self, node: &TreeNode) {
         for setting in node.get("settings").map(TreeNode::elements).unwrap_or_default() {
             if let Some(name) = setting.text().filter(|name| Settings::directive(name).is_none()) {
                 let message = format!("there is no setting \"{name}\"");
-                let error = reading.diagnostics.error(code::UNKNOWN_SETTING, setting.place, message);
+                let error = self.diagnostics.error(code::UNKNOWN_SETTING, setting.place, message);
                 error.at(&setting.pointer).help("`rcsim list settings` lists all settings");
             }
         }
-    }
-
-    pub(super) fn write_exercise(&self) -> Option<(String, Json)> {
-        Some((KEY.to_owned(), self.exercise()?.write(&Exercise::KIND)?))
     }
 }

@@ -4,8 +4,6 @@
 
 use std::fmt;
 
-use rcsim_observe::LossCause;
-
 use super::event::{about, reason};
 use super::{ActionKind, EventFilter, LostWrites, Ratio, SlotRange, Span, Target};
 use crate::code;
@@ -17,7 +15,7 @@ use crate::table::{CLIENT_NAME, KeyRule, Union, ValueKind};
 
 variants! {
     /// An expectation. In `"expect"` it refers to the whole run; in a `check` entry to the run so far (the time limit of
-    /// an `eventually` then starts at the check).
+    /// an `eventually` then starts at the check). Later releases may add variants and fields.
     #[derive(Clone, Debug, PartialEq, Eq)]
     pub enum Expectation {
         /// The cluster must reach this state within a time limit, and then stay in it until the next timeline entry
@@ -62,12 +60,10 @@ variants! {
             String = required("finding", r#""S11""#).of(ValueKind::Finding)
         ),
         /// The expected number of lost acknowledged writes.
-        LostAcknowledgedWrites by LostWrites {
-            /// The number.
-            count: Count,
-            /// Only writes that were lost for this reason count.
-            because: Option<LossCause>,
-        },
+        LostAcknowledgedWrites by LostWrites(
+            /// The number, and which writes count.
+            LostWrites
+        ),
         /// The expected number of successful operations.
         Answered {
             /// The number.
@@ -182,7 +178,7 @@ same! {
         UnseenEvent { name, node, about, reason },
 }
 
-/// An [`Expectation::Seen`], which stands under `event` or `never`, unless it only carries a [`LostWrites`].
+/// An [`Expectation::Seen`], which stands under `event` or `never`.
 struct FilteredEvent(Expectation);
 
 impl From<Expectation> for FilteredEvent {
@@ -193,9 +189,6 @@ impl From<Expectation> for FilteredEvent {
 
 impl FilteredEvent {
     fn write_keys(self) -> Vec<(String, Json)> {
-        if let Some(lost_writes) = self.0.lost_writes() {
-            return lost_writes.write_keys();
-        }
         match self.0 {
             Expectation::Seen { count: Count::NONE, .. } => UnseenEvent::from(self.0).write_keys(),
             other => SeenEvent::from(other).write_keys(),
@@ -315,6 +308,21 @@ pub enum Edge {
     End,
 }
 
+impl Edge {
+    /// Splits a reference such as `end-of:crash-1` into its edge and its name.
+    pub fn split(reference: &str) -> (Edge, &str) {
+        reference.strip_prefix(Edge::End.prefix()).map_or((Edge::Begin, reference), |name| (Edge::End, name))
+    }
+
+    /// What a reference to this edge has before its name.
+    pub const fn prefix(self) -> &'static str {
+        match self {
+            Edge::Begin => "",
+            Edge::End => "end-of:",
+        }
+    }
+}
+
 /// Timeline entries, by kind or by id.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum FaultRef {
@@ -327,7 +335,7 @@ pub enum FaultRef {
 impl fmt::Display for Anchor {
     /// As in the file.
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let edge = if self.edge == Edge::End { "end-of:" } else { "" };
+        let edge = self.edge.prefix();
         match &self.fault {
             FaultRef::Kind(kind) => write!(formatter, "{edge}{}", kind.word()),
             FaultRef::Id(id) => write!(formatter, "{edge}{id}"),

@@ -1,8 +1,8 @@
-//! The expectation about lost writes, with the key that the released variant has no field for.
+//! The expectation about lost writes.
 
 use rcsim_observe::{Loss, LossCause};
 
-use super::Count;
+use super::{Count, Expectation};
 use crate::keys::{object, optional, required};
 use crate::table::ValueKind;
 
@@ -20,7 +20,29 @@ object! {
     }
 }
 
+impl From<LostWrites> for Expectation {
+    fn from(lost_writes: LostWrites) -> Expectation {
+        Expectation::LostAcknowledgedWrites(lost_writes)
+    }
+}
+
+impl From<Expectation> for LostWrites {
+    fn from(expectation: Expectation) -> LostWrites {
+        expectation.lost_writes().unwrap_or_else(|| unreachable!("{expectation:?} has other keys"))
+    }
+}
+
+impl Expectation {
+    /// What it expects of lost writes, if it is about them.
+    pub const fn lost_writes(&self) -> Option<LostWrites> {
+        if let Expectation::LostAcknowledgedWrites(wanted) = self { Some(*wanted) } else { None }
+    }
+}
+
 impl LostWrites {
+    /// No acknowledged write may be lost.
+    pub const NONE: LostWrites = LostWrites { count: Count::NONE, because: None, confirmed_by: None };
+
     /// Whether this loss is one of those that it counts.
     pub fn counts(&self, loss: &Loss) -> bool {
         let has_cause = self.because.is_none_or(|cause| loss.cause == cause);

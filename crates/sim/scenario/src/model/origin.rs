@@ -1,7 +1,9 @@
 //! Who wrote a timeline entry: the key `origin`.
 
+use super::{Entry, Scenario};
 use crate::json::Json;
 use crate::keys::{KeyValue, object, required};
+use crate::migrations::origins_in_old_plan;
 use crate::read::Reading;
 use crate::source::TreeNode;
 use crate::table::{NAME, ValueKind};
@@ -25,6 +27,21 @@ impl Origin {
     /// Whether rcsim generated the entry.
     pub fn is_drawn(&self) -> bool {
         *self != Origin::User
+    }
+}
+
+impl Scenario {
+    /// Adds the key `origin` to the written entries that need it.
+    pub(super) fn write_origins(&self, written: &mut [Json]) {
+        // Without the key, a user's entries with such ids would be read back as drawn ones.
+        let resembles_old_plan = origins_in_old_plan(&self.timeline).is_some();
+        for (json, Entry { origin, .. }) in written.iter_mut().zip(&self.timeline) {
+            if let Json::Object(keys) = json
+                && (origin.is_drawn() || resembles_old_plan)
+            {
+                keys.extend(origin.write(&Origin::KIND).map(|json| ("origin".to_owned(), json)));
+            }
+        }
     }
 }
 

@@ -4,12 +4,8 @@ use std::fmt;
 
 use rcsim_protocol::Command;
 
-use super::{ActionKind, Scenario};
-use crate::json::Json;
+use super::{ActionKind, Awaited, Span, When};
 use crate::keys::words;
-use crate::source::TreeNode;
-
-pub(super) const REQUEST_FAULTS: &str = "request-faults";
 
 words! {
     /// When an entry acts on the request that it has waited for.
@@ -67,6 +63,11 @@ impl RequestFilter {
     /// The name that stands for all commands that may change keys.
     pub const ANY_WRITE: &str = "*";
 
+    /// The trigger for the `nth` of these requests, from 1.
+    pub fn trigger(self, nth: u32) -> When {
+        When::OnRequest { request: self, nth, after: Span::ZERO }
+    }
+
     /// The moment at which an action of this kind acts.
     pub fn moment_for(&self, action: ActionKind) -> RequestMoment {
         use ActionKind::{Failover, LagReplicas, LoseReply, LoseWrite, MoveSlot, ResetConnection};
@@ -88,18 +89,13 @@ impl fmt::Display for RequestFilter {
     }
 }
 
-impl Scenario {
-    /// Removes the key `request-faults`, and returns its number of writes.
-    #[doc(hidden)]
-    pub fn take_request_faults(&mut self) -> Option<u32> {
-        self.cluster.request_faults.take()
-    }
-
-    pub(crate) fn read_request_faults(&mut self, root: &TreeNode) {
-        self.cluster.request_faults = root.get(REQUEST_FAULTS).and_then(|count| count.number()?.parse().ok());
-    }
-
-    pub(super) fn write_request_faults(&self) -> Option<(String, Json)> {
-        Some((REQUEST_FAULTS.to_owned(), Json::raw(self.cluster.request_faults?)))
+impl When {
+    /// The requests that an entry waits for, with the number of the one that triggers it.
+    pub fn request(&self) -> Option<(&RequestFilter, u32)> {
+        match self {
+            When::OnRequest { request, nth, .. }
+            | When::Following { awaits: Awaited::Request { request, nth }, .. } => Some((request, *nth)),
+            _ => None,
+        }
     }
 }

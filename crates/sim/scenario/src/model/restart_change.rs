@@ -1,6 +1,4 @@
-//! The keys of `restart` that [`Action`](super::Action) has no field for.
-
-use std::collections::BTreeMap;
+//! The keys of `restart` that outlast the process which it starts.
 
 use crate::json::Json;
 use crate::keys::KeyValue;
@@ -16,13 +14,6 @@ pub struct RestartChange {
 }
 
 impl RestartChange {
-    /// Records it for the entry with this id, unless it changes nothing.
-    pub(crate) fn add_to(self, changes: &mut BTreeMap<String, RestartChange>, id: String) {
-        if self != RestartChange::default() {
-            changes.insert(id, self);
-        }
-    }
-
     /// Its keys in a `restart` entry.
     pub(crate) fn write_keys(&self) -> Vec<(String, Json)> {
         let settings =

@@ -19,10 +19,19 @@ object! {
         /// Whether its writes to a server binary can explain a client's lost write in the same slot. If not, it must
         /// leave the clients' keys alone. The entry that opens the connection decides.
         pub is_tracked: bool = with_default("tracked", "true", "false"),
+    } also {
+        /// Whether the scenario writes it as a `command` that begins with `session:NAME`. Reports and `"of"` then count it
+        /// as a `command`.
+        pub is_spelled_as_command: bool,
     }
 }
 
 impl Session {
+    /// A session that is tracked, as it is by default.
+    pub fn new(node: Target, name: &str, lines: Vec<String>) -> Session {
+        Session { node, name: name.to_owned(), lines, is_tracked: true, is_spelled_as_command: false }
+    }
+
     /// The commands, split into words as by a shell.
     pub fn commands(&self) -> impl Iterator<Item = Result<CommandLine, OpenQuote>> {
         self.lines.iter().map(|line| CommandLine::new(line))

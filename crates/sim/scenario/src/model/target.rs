@@ -3,7 +3,7 @@
 use std::fmt;
 
 /// The targets of an action. Except for names, they are resolved when the action happens, from the views of the
-/// nodes.
+/// nodes. Later releases may add variants.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Target {
     /// The node of this name.
@@ -44,6 +44,10 @@ pub enum Target {
     Rest,
     /// `it`: the node of the event that triggered the entry.
     It,
+    /// `host-of:it`: the host that has sent the request that triggered the entry.
+    Sender,
+    /// `targets-of:crash-1`: the hosts that the entry with this id selected when it last acted.
+    TargetsOf(String),
 }
 
 /// A slot, given directly or through a key.
@@ -79,6 +83,8 @@ impl fmt::Display for Target {
             Target::All => formatter.write_str("all"),
             Target::Rest => formatter.write_str("*"),
             Target::It => formatter.write_str("it"),
+            Target::Sender => formatter.write_str("host-of:it"),
+            Target::TargetsOf(id) => write!(formatter, "targets-of:{id}"),
         }
     }
 }

@@ -1,28 +1,17 @@
-//! Timeline entries.
+//! When timeline entries act, and the keys that all of them have.
+
+use std::fmt;
 
 use super::event::{about, reason};
 use super::{
-    Action, EventFilter, Extension, Origin, ROLLOUT, RequestFilter, RequestMoment, Span, State, Target,
+    Action, Edge, Entry, EventFilter, Origin, ROLLOUT, RequestFilter, RequestMoment, Span, State, Target,
 };
 use crate::json::Json;
 use crate::keys::{KeyValue, object, optional, with_default};
+use crate::migrations::command_of_session;
 use crate::table::{KeyRule, NAME, TEXTS, Union, ValueKind};
 
-/// One entry of the timeline.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Entry {
-    /// Its name in reports and in `"of"`: given, or made of the action's word and a number (`crash-1`).
-    /// Unique.
-    pub id: String,
-    /// When it acts.
-    pub when: When,
-    /// What it does.
-    pub action: Action,
-    /// Whether the run is vacuous if this entry has no effect.
-    pub must_fire: bool,
-}
-
-/// When an entry acts.
+/// When an entry acts. Later releases may add variants.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum When {
     /// The entry acts once, at this time.
@@ -58,10 +47,19 @@ pub enum When {
         /// How long after it.
         after: Span,
     },
+    /// Once, when an application or a served client sends a request.
+    OnRequest {
+        /// Which requests count.
+        request: RequestFilter,
+        /// It acts at this one of them; at least 1.
+        nth: u32,
+        /// How long after it.
+        after: Span,
+    },
     /// Once, when something comes about after other entries have acted.
     Following {
-        /// The ids of these entries, each with `end-of:` in front if its end is meant; without any, it waits from time 0 on.
-        since: Vec<String>,
+        /// These entries; without any, it waits from time 0 on.
+        since: Vec<Predecessor>,
         /// What it waits for, once all of them have acted.
         awaits: Awaited,
         /// It waits for this long at most, and acts all the same.
@@ -69,6 +67,40 @@ pub enum When {
         /// How long after that.
         after: Span,
     },
+}
+
+/// The beginning or the end of an entry that another one waits for.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Predecessor {
+    /// The id of that entry.
+    pub id: String,
+    /// Its beginning or its end.
+    pub edge: Edge,
+}
+
+impl Predecessor {
+    /// The moment at which the entry with this id acts.
+    pub fn start_of(id: impl Into<String>) -> Predecessor {
+        Predecessor { id: id.into(), edge: Edge::Begin }
+    }
+
+    /// The moment at which the effect of the entry with this id is over.
+    pub fn end_of(id: impl Into<String>) -> Predecessor {
+        Predecessor { id: id.into(), edge: Edge::End }
+    }
+
+    /// Reads an element of `since`.
+    pub(crate) fn from_text(text: &str) -> Predecessor {
+        let (edge, id) = Edge::split(text);
+        Predecessor { id: id.to_owned(), edge }
+    }
+}
+
+impl fmt::Display for Predecessor {
+    /// As in the file.
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, "{}{}", self.edge.prefix(), self.id)
+    }
 }
 
 /// What a timeline entry waits for.
@@ -81,6 +113,13 @@ pub enum Awaited {
         /// Which events count.
         event: EventFilter,
         /// It waits for this many matching events; at least 1.
+        nth: u32,
+    },
+    /// A request.
+    Request {
+        /// Which requests count.
+        request: RequestFilter,
+        /// It waits for this many matching requests; at least 1.
         nth: u32,
     },
     /// States that hold at the same time; at least one.
@@ -179,13 +218,11 @@ pub(crate) static TIMELINE: Union = Union {
     common: EntryKeys::OBJECT.keys,
     rules: EntryKeys::OBJECT.rules,
     variants: &{
-        let mut variants = [ROLLOUT; Action::VARIANTS.len() + Extension::VARIANTS.len() + 1];
+        // A rollout comes last. It is no action, but stands for several entries.
+        let mut variants = [ROLLOUT; Action::VARIANTS.len() + 1];
         let mut next = 0;
-        while next + 1 < variants.len() {
-            variants[next] = match next.checked_sub(Action::VARIANTS.len()) {
-                None => Action::VARIANTS[next],
-                Some(index) => Extension::VARIANTS[index],
-            };
+        while next < Action::VARIANTS.len() {
+            variants[next] = Action::VARIANTS[next];
             next += 1;
         }
         variants
@@ -219,7 +256,10 @@ impl EntryKeys {
             When::Every { every, from, to, times } => {
                 EntryKeys { every: Some(*every), from: Some(*from), to: *to, times: *times, ..keys }
             }
-            When::On { after, .. } | When::OnEvent { after, .. } | When::Following { after, .. } => {
+            When::On { after, .. }
+            | When::OnEvent { after, .. }
+            | When::OnRequest { after, .. }
+            | When::Following { after, .. } => {
                 let after = Some(*after).filter(|after| *after != Span::ZERO);
                 EntryKeys { when: Some(Trigger::of(&entry.when)), after, ..keys }
             }
@@ -234,39 +274,44 @@ impl Trigger {
         let request =
             command.map(|command| RequestFilter { command, key, key_prefix, key_pattern, host, moment });
         let event = event.map(|name| EventFilter { name, node: node.clone(), about, reason });
-        let awaits = match event.or(request.map(RequestFilter::encode)) {
-            Some(event) if since.is_empty() && within.is_none() => {
-                return match event.is_plain() {
-                    true => When::On { event: event.name, node: event.node, nth, after },
-                    false => When::OnEvent { event, nth, after },
-                };
+        let is_unconditional = since.is_empty() && within.is_none();
+        let awaits = match (event, request) {
+            (Some(event), _) if is_unconditional && event.is_plain() => {
+                return When::On { event: event.name, node: event.node, nth, after };
             }
-            Some(event) => Awaited::Event { event, nth },
-            None if states.is_empty() => Awaited::Nothing,
-            None => Awaited::States { states, node },
+            (Some(event), _) if is_unconditional => return When::OnEvent { event, nth, after },
+            (Some(event), _) => Awaited::Event { event, nth },
+            (None, Some(request)) if is_unconditional => return When::OnRequest { request, nth, after },
+            (None, Some(request)) => Awaited::Request { request, nth },
+            (None, None) if states.is_empty() => Awaited::Nothing,
+            (None, None) => Awaited::States { states, node },
         };
+        let since = since.iter().map(|text| Predecessor::from_text(text)).collect();
         When::Following { since, awaits, within, after }
     }
 
     /// What an entry waits for that has no time.
     fn of(when: &When) -> Trigger {
         let (since, within) = match when {
-            When::Following { since, within, .. } => (since.clone(), *within),
+            When::Following { since, within, .. } => {
+                (since.iter().map(Predecessor::to_string).collect(), *within)
+            }
             _ => (Vec::new(), None),
         };
-        let (event, nth) = when.event().unzip();
+        let (event, nth_event) = when.event().unzip();
+        let (request, nth_request) = when.request().unzip();
         let (states, node) = match when {
             When::Following { awaits: Awaited::States { states, node }, .. } => {
                 (states.clone(), node.clone())
             }
             _ => (Vec::new(), event.as_ref().and_then(|event| event.node.clone())),
         };
-        let request = RequestFilter::of(when).map(|(request, _)| request);
-        let command = request.as_ref().map(|request| request.command.clone());
-        let RequestFilter { key, key_prefix, key_pattern, host, moment, .. } = request.unwrap_or_default();
+        let command = request.map(|request| request.command.clone());
+        let RequestFilter { key, key_prefix, key_pattern, host, moment, .. } =
+            request.cloned().unwrap_or_default();
         let (event, about, reason) = match event {
-            Some(EventFilter { name, about, reason, .. }) if command.is_none() => (Some(name), about, reason),
-            _ => (None, None, None),
+            Some(EventFilter { name, about, reason, .. }) => (Some(name), about, reason),
+            None => (None, None, None),
         };
         Trigger {
             event,
@@ -279,7 +324,7 @@ impl Trigger {
             key_pattern,
             host,
             moment,
-            nth: nth.unwrap_or(1),
+            nth: nth_event.or(nth_request).unwrap_or(1),
             states,
             since,
             within,
@@ -288,14 +333,18 @@ impl Trigger {
 }
 
 impl Entry {
-    /// Its time, its action, its id.
+    /// Its time, its action, its id, and what narrows the action down or goes with it.
     pub(crate) fn write_keys(&self) -> Vec<(String, Json)> {
         let (last, mut fields): (Vec<_>, Vec<_>) = EntryKeys::of(self)
             .write_keys()
             .into_iter()
             .partition(|(key, _)| ["id", "must-fire"].contains(&&**key));
-        fields
-            .extend(self.action.extension().map_or_else(|| self.action.write_keys(), Extension::write_keys));
+        fields.extend(match &self.action {
+            Action::Session(session) if session.is_spelled_as_command => {
+                command_of_session(session).write_keys()
+            }
+            action => action.write_keys(),
+        });
         // So they stand in all files that were written until now.
         if let Some(at) = fields.iter().position(|(key, _)| key == "types")
             && fields.get(at + 1).is_some_and(|(key, _)| key == "exit")
@@ -303,6 +352,10 @@ impl Entry {
             fields.swap(at, at + 1);
         }
         fields.extend(last);
+        fields.extend(self.restart_change.write_keys());
+        if let Some(aim) = self.aim {
+            aim.write_into(&mut fields);
+        }
         fields
     }
 }

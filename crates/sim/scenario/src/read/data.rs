@@ -5,7 +5,6 @@ use rcsim_protocol::bulk::Weight;
 
 use super::Reading;
 use crate::code::{self, Code};
-use crate::keys::KeyValue;
 use crate::model::{Bandwidth, Cluster, DataSpec, Member, MemberRole, Size, SlotRange};
 use crate::source::TreeNode;
 
@@ -19,10 +18,9 @@ const SLOWEST_RATE: Bandwidth = Bandwidth(1_000);
 const SMALLEST_ITEM: u64 = 2;
 
 impl Reading<'_> {
-    pub(crate) fn data(&mut self, node: &TreeNode, cluster: &Cluster) -> Option<DataSpec> {
-        let data = DataSpec::read(node, &DataSpec::KIND, self)?;
+    pub(super) fn check_data(&mut self, node: &TreeNode, data: &DataSpec, cluster: &Cluster) {
         if self.diagnostics.has_errors() {
-            return None;
+            return;
         }
         if self.vocabulary.real_servers {
             let message = "real servers cannot join a cluster with \"data\", which is only counted";
@@ -32,14 +30,13 @@ impl Reading<'_> {
             self.refuse_data(code::KEYS_EXCLUDE, node, message, "remove \"formed\": false");
         } else {
             let members = cluster.members();
-            self.check_shard_data(node, &data, &members);
-            self.check_big_keys(node, &data, &members);
+            self.check_shard_data(node, data, &members);
+            self.check_big_keys(node, data, &members);
             self.check_data_rates(node);
-            self.warn_of_second_channel(node, &data, cluster);
+            self.warn_of_second_channel(node, data, cluster);
         }
         // This setting acts only on these data.
         self.diagnostics.retain(|it| it.code != code::NO_EFFECT || !it.pointer.ends_with("-lazy-flush"));
-        Some(data)
     }
 
     fn check_shard_data(&mut self, node: &TreeNode, data: &DataSpec, members: &[Member]) {

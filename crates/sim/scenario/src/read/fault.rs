@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::Reading;
 use crate::code;
 use crate::limits::LONGEST_DELAY;
-use crate::model::{Action, Aim, Entry, Span, Target};
+use crate::model::{Action, Aim, CommandLine, Span, Target};
 use crate::source::{TreeData, TreeNode};
 
 impl Reading<'_> {
@@ -23,9 +23,6 @@ impl Reading<'_> {
 
     /// Checks an action whose keys were read from `node`; `value` is that of its first key.
     pub(super) fn check_action(&mut self, action: &Action, value: &TreeNode) {
-        if let Some(extension) = action.extension() {
-            return extension.check(value, self);
-        }
         match action {
             Action::Partition { groups, .. } => self.check_groups(groups, value),
             Action::Network { .. } => self.must_harm(value),
@@ -35,34 +32,25 @@ impl Reading<'_> {
             }
             Action::Disk { .. } => self.must_harm(value),
             Action::Slow { .. } => value.get("loop").into_iter().for_each(|delay| self.check_delays(delay)),
-            Action::Command { argv, reply, .. } => {
-                if let Some(session) = action.session() {
-                    return self.check_session_in_command(&session, reply.is_some(), value);
-                }
+            Action::Session(session) => self.check_session(session, value),
+            Action::Exec { words, .. } => {
+                CommandLine::from_words(words).nodes().for_each(|name| self.check_node(value, name, false));
+            }
+            Action::Command { argv, .. } => {
                 let words: Vec<String> = argv.iter().map(ToString::to_string).collect();
                 crate::settings::check_config_set(&words.join(" "), value, self.diagnostics);
             }
             Action::Cli { .. } | Action::Script { .. } => {
                 crate::settings::check_config_set(value.text().unwrap_or_default(), value, self.diagnostics);
             }
-            Action::Crash(_)
-            | Action::PowerOff(_)
-            | Action::Stop { .. }
-            | Action::Restart { .. }
-            | Action::Upgrade { .. }
-            | Action::Backup(_)
-            | Action::Pause { .. }
-            | Action::Resume(_)
-            | Action::Cut { .. }
-            | Action::Heal
-            | Action::Clock { .. }
-            | Action::Check(_) => (),
+            // The types of their keys say all.
+            _ => (),
         }
     }
 
     /// Reads the keys that narrow the fault of an entry down.
-    pub(super) fn read_aim(&mut self, entry: &Entry, node: &TreeNode) {
-        let Some(aim) = Aim::read(node) else { return };
+    pub(super) fn aim(&mut self, node: &TreeNode) -> Option<Aim> {
+        let aim = Aim::read(node)?;
         if let Some(length) = node.get("for")
             && aim == Aim::Child
         {
@@ -70,7 +58,7 @@ impl Reading<'_> {
             let error = self.diagnostics.error(code::KEYS_EXCLUDE, length.place, message).at(&length.pointer);
             error.help("remove \"for\"; the server forks again when it needs to");
         }
-        self.aims.insert(entry.id.clone(), aim);
+        Some(aim)
     }
 
     /// The groups of a partition must not overlap.

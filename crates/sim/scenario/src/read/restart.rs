@@ -4,7 +4,7 @@ use rcsim_protocol::Version;
 
 use super::Reading;
 use crate::model::{
-    Action, Address, Awaited, DiskContents, END_OF, Entry, RestartChange, Span, TARGETS_OF, Target, When,
+    Action, Address, Awaited, DiskContents, Entry, Predecessor, RestartChange, Span, Target, When,
 };
 use crate::source::TreeNode;
 use crate::{code, settings};
@@ -25,18 +25,28 @@ pub fn restart_after(fault: &Entry, away: Span) -> Option<Entry> {
         }
         When::At(at) if fault.action.grace().is_none() => When::At(later(at)),
         _ => {
-            let since = vec![format!("{END_OF}{}", fault.id)];
+            let since = vec![Predecessor::end_of(&fault.id)];
             When::Following { since, awaits: Awaited::Nothing, within: None, after: away }
         }
     };
-    let who = match members(target).iter().all(|member| {
-        !member.is_sender() && matches!(member, Target::Node(_) | Target::Terminal(_) | Target::All)
-    }) {
-        true => target.clone(),
-        false => Target::Node(format!("{TARGETS_OF}{}", fault.id)),
+    // Any other target may select other hosts by the time of the restart.
+    let is_fixed = |member: &Target| {
+        matches!(member, Target::Node(_) | Target::Terminal(_) | Target::TargetsOf(_) | Target::All)
+    };
+    let who = if members(target).iter().all(is_fixed) {
+        target.clone()
+    } else {
+        Target::TargetsOf(fault.id.clone())
     };
     let action = Action::Restart { who, disk: DiskContents::Kept, address: Address::Same };
-    Some(Entry { id: restart_id(&fault.id), when, action, must_fire: fault.must_fire })
+    Some(fault.step(restart_id(&fault.id), when, action))
+}
+
+/// Reads the keys of a `restart` entry that its action has no field for.
+pub(super) fn restart_change(node: &TreeNode) -> RestartChange {
+    let settings = node.get("settings").map(settings::read).unwrap_or_default();
+    let old_address_of = node.get("old-address-of").and_then(TreeNode::text).map(str::to_owned);
+    RestartChange { settings, old_address_of }
 }
 
 /// The members of a list, or the target itself.
@@ -49,7 +59,8 @@ impl Reading<'_> {
     pub(super) fn restart_after(&mut self, fault: &Entry, length: &TreeNode) -> Option<Entry> {
         let away: Span = length.text()?.parse().ok()?;
         let target = *fault.action.targets().first()?;
-        let is_script = |it: &Target| matches!(it, Target::Terminal(name) if !it.is_sender() && !self.application_hosts.contains(name));
+        let is_script =
+            |it: &Target| matches!(it, Target::Terminal(name) if !self.application_hosts.contains(name));
         let (message, help) = if members(target).iter().any(is_script) {
             ("a killed program cannot be restarted", "remove \"for\", or use \"pause\"")
         } else if matches!(fault.when, When::Every { every, .. } if away >= every) {
@@ -62,13 +73,6 @@ impl Reading<'_> {
             .at(&length.pointer)
             .help(help);
         None
-    }
-
-    /// Reads the keys of a `restart` entry that its action has no field for.
-    pub(super) fn read_restart_change(&mut self, id: &str, node: &TreeNode) {
-        let settings = node.get("settings").map(settings::read).unwrap_or_default();
-        let old_address_of = node.get("old-address-of").and_then(TreeNode::text).map(str::to_owned);
-        RestartChange { settings, old_address_of }.add_to(&mut self.restart_changes, id.to_owned());
     }
 
     /// Checks that the version of the new processes has the settings of a `restart` or `rollout` entry.

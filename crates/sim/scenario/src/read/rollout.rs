@@ -9,8 +9,9 @@ use super::Reading;
 use super::restart::members;
 use crate::code;
 use crate::model::{
-    Action, Address, Awaited, END_OF, Entry, EventFilter, Member, MemberRole, Readiness, ReadyState,
-    RestartChange, Rollout, RolloutAddress, RolloutOrder, Script, Span, State, Target, When, shell_quoted,
+    Action, Address, Awaited, Edge, Entry, EventFilter, Member, MemberRole, Predecessor, Readiness,
+    ReadyState, RestartChange, Rollout, RolloutAddress, RolloutOrder, Script, Span, State, Target, When,
+    shell_quoted,
 };
 use crate::source::TreeNode;
 
@@ -35,36 +36,30 @@ pub(super) fn terminal_name(rollout: &str) -> String {
 
 /// The entries of a rollout so far.
 struct Steps<'a> {
-    id: &'a str,
-    must_fire: bool,
+    /// The entry that marks the start of the rollout.
+    mark: &'a Entry,
     entries: Vec<Entry>,
-    /// The element of `since` for the next step, and the delay of that step.
-    next: (String, Span),
+    /// What the next step follows.
+    last: Predecessor,
+    /// How long after that it acts.
+    delay: Span,
 }
 
 impl Rollout {
     /// The entries for a rollout of `nodes`, which are `members` of the cluster. `mark` becomes the first entry, and
-    /// has the id and the time. Further changes of the restarts are added to `changes`.
-    pub(crate) fn steps(
-        &self,
-        mark: Entry,
-        mut nodes: Vec<String>,
-        members: &[Member],
-        changes: &mut BTreeMap<String, RestartChange>,
-    ) -> Vec<Entry> {
+    /// has the id and the time.
+    pub fn steps(&self, mark: &Entry, mut nodes: Vec<String>, members: &[Member]) -> Vec<Entry> {
         self.put_in_order(&mut nodes, members);
-        let id = mark.id.clone();
-        let mut steps =
-            Steps { id: &id, must_fire: mark.must_fire, next: (id.clone(), Span::ZERO), entries: vec![mark] };
+        let last = Predecessor::start_of(&mark.id);
+        let mut steps = Steps { mark, entries: vec![mark.clone()], last, delay: Span::ZERO };
         for (index, name) in nodes.iter().enumerate() {
             let previous = index.checked_sub(1).map(|before| nodes[before].clone());
             let old_address_of = if self.address == RolloutAddress::Reused { previous } else { None };
             steps.add_hooks(self, name);
-            let restart = steps.add_restart(self, name);
-            RestartChange { settings: self.settings.clone(), old_address_of }.add_to(changes, restart);
+            steps.add_restart(self, name, RestartChange { settings: self.settings.clone(), old_address_of });
             steps.add_readiness(self, name);
         }
-        steps.add(done_id(&id), Awaited::Nothing, Action::Check(Vec::new()));
+        steps.add(done_id(&mark.id), Awaited::Nothing, Action::Check(Vec::new()));
         steps.entries
     }
 
@@ -86,7 +81,7 @@ impl Reading<'_> {
     pub(super) fn expand_rollout(
         &mut self,
         rollout: &Rollout,
-        mark: Entry,
+        mark: &Entry,
         node: &TreeNode,
     ) -> Option<Vec<Entry>> {
         if let Some(every) = node.get("every") {
@@ -96,7 +91,7 @@ impl Reading<'_> {
             return None;
         }
         let nodes = self.named_nodes(&rollout.nodes, node.get("rollout")?)?;
-        Some(rollout.steps(mark, nodes, &self.members, &mut self.restart_changes))
+        Some(rollout.steps(mark, nodes, &self.members))
     }
 
     /// The nodes of a target that must be known before the run, each once.
@@ -104,7 +99,7 @@ impl Reading<'_> {
         let mut nodes = Vec::new();
         for member in members(target) {
             match member {
-                Target::Node(name) if member.entry_id().is_none() => nodes.push(name.clone()),
+                Target::Node(name) => nodes.push(name.clone()),
                 Target::All => nodes.extend(self.nodes.clone()?),
                 other => {
                     let message = format!(
@@ -136,22 +131,20 @@ impl Steps<'_> {
         }
     }
 
-    /// Returns the id of the `restart` entry.
-    fn add_restart(&mut self, rollout: &Rollout, node: &str) -> String {
+    fn add_restart(&mut self, rollout: &Rollout, node: &str, change: RestartChange) {
         let who = Target::Node(node.to_owned());
         let disk = rollout.disk;
         let stop = Action::Stop { who: who.clone(), grace: rollout.grace };
-        self.add(self.step_id(node, "stop"), Awaited::Nothing, stop);
         // A node that is down at its turn is started all the same.
-        self.entries.iter_mut().last().expect("the stop is there").must_fire = false;
-        self.next = (format!("{END_OF}{}", self.next.0), rollout.away);
+        self.add(self.step_id(node, "stop"), Awaited::Nothing, stop).must_fire = false;
+        self.last.edge = Edge::End;
+        self.delay = rollout.away;
         let address = if rollout.address == RolloutAddress::Same { Address::Same } else { Address::New };
         let restart = match rollout.version {
             Some(version) => Action::Upgrade { who, disk, address, version },
             None => Action::Restart { who, disk, address },
         };
-        self.add(self.step_id(node, "restart"), Awaited::Nothing, restart);
-        self.next.0.clone()
+        self.add(self.step_id(node, "restart"), Awaited::Nothing, restart).restart_change = change;
     }
 
     fn add_readiness(&mut self, rollout: &Rollout, node: &str) {
@@ -164,7 +157,7 @@ impl Steps<'_> {
                 let pause = seconds(probe.every);
                 let text = format!("sleep {pause}\nuntil {attempt} >/dev/null 2>&1; do sleep {pause}; done");
                 self.add_script(node, "ready", &format!("the readiness probe of {node}"), &text);
-                self.next.1 = rollout.min_ready;
+                self.delay = rollout.min_ready;
                 return;
             }
             Readiness::State(ReadyState::Started) => {
@@ -180,7 +173,7 @@ impl Steps<'_> {
             }
         };
         self.add(self.step_id(node, "ready"), awaited, Action::Check(Vec::new()));
-        self.next.1 = rollout.min_ready;
+        self.delay = rollout.min_ready;
     }
 
     /// Adds a script; the next step waits for its end.
@@ -188,19 +181,22 @@ impl Steps<'_> {
         let script =
             Script::on_node(node, title, text).expect("the scripts of users are checked, and quoted");
         let action =
-            Action::Script { script, terminal: terminal_name(self.id), exit: None, prints: Vec::new() };
+            Action::Script { script, terminal: terminal_name(&self.mark.id), exit: None, prints: Vec::new() };
         self.add(self.step_id(node, step), Awaited::Nothing, action);
-        self.next.0.insert_str(0, END_OF);
+        self.last.edge = Edge::End;
     }
 
-    fn add(&mut self, id: String, awaits: Awaited, action: Action) {
-        let (since, after) = std::mem::replace(&mut self.next, (id.clone(), Span::ZERO));
-        let when = When::Following { since: vec![since], awaits, within: None, after };
-        self.entries.push(Entry { id, when, action, must_fire: self.must_fire });
+    /// Adds a step that follows the last one, and returns it.
+    fn add(&mut self, id: String, awaits: Awaited, action: Action) -> &mut Entry {
+        let since = vec![std::mem::replace(&mut self.last, Predecessor::start_of(&id))];
+        let after = std::mem::replace(&mut self.delay, Span::ZERO);
+        let when = When::Following { since, awaits, within: None, after };
+        self.entries.push(self.mark.step(id, when, action));
+        self.entries.last_mut().expect("it has just been added")
     }
 
     fn step_id(&self, node: &str, step: &str) -> String {
-        format!("{}-{node}-{step}", self.id)
+        format!("{}-{node}-{step}", self.mark.id)
     }
 }
 

@@ -34,15 +34,13 @@ pub(crate) fn scenario(
     let named = root.get("name").and_then(TreeNode::text).is_none().then(|| root.with("name", ""));
     let mut scenario = Scenario::read(named.as_ref().unwrap_or(root), &Scenario::KIND, &mut reading)?;
 
-    scenario.cluster.restart_changes = std::mem::take(&mut reading.restart_changes);
-    std::mem::take(&mut reading.aims).into_iter().for_each(|(id, aim)| scenario.set_aim(id, aim));
-    scenario.read_origins(std::mem::take(&mut reading.origins));
-    scenario.read_end(root);
-    scenario.read_hosts(root);
-    scenario.read_request_faults(root);
-    scenario.read_included_bugs(root);
-    scenario.read_exercise(root, &mut reading);
-    scenario.read_data(root, &mut reading);
+    complete(&mut scenario, root);
+    if let Some(node) = root.get("exercise") {
+        reading.check_exercise(node);
+    }
+    if let (Some(node), Some(data)) = (root.get("data"), &scenario.data) {
+        reading.check_data(node, data, &scenario.cluster);
+    }
     let until = reading.accepted(root, &["until"]).then_some(scenario.until);
     reading.check_writers(elements("clients"), &scenario.clients);
     reading.check_operation_sizes(elements("clients"), &scenario.clients, until);
@@ -65,6 +63,18 @@ pub(crate) fn scenario(
         reading.check_standalone_servers(root, cluster);
     }
     (!reading.has_refused).then_some(scenario)
+}
+
+/// Fills in the defaults that depend on other keys, and drops repeated names.
+fn complete(scenario: &mut Scenario, root: &TreeNode) {
+    scenario.complete_end(root);
+    scenario.complete_fork_time(root);
+    for host in std::mem::take(&mut scenario.hosts) {
+        scenario.add_host(&host);
+    }
+    for bug in std::mem::take(&mut scenario.included_bugs) {
+        scenario.include_bug(&bug);
+    }
 }
 
 impl Reading<'_> {

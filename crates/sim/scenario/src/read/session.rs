@@ -6,18 +6,10 @@ use crate::model::Session;
 use crate::source::TreeNode;
 
 impl Reading<'_> {
-    pub(super) fn check_session_in_command(
-        &mut self,
-        session: &Session,
-        expects_reply: bool,
-        value: &TreeNode,
-    ) {
-        if expects_reply {
-            let message = "\"reply\" cannot be used with a session, whose replies are not kept".to_owned();
-            let error = self.diagnostics.error(code::KEYS_EXCLUDE, value.place, message).at(&value.pointer);
-            error.help("send the command without \"session:\", or use \"sh\" with \"prints\"");
-        }
-        self.check_session(session, value);
+    pub(super) fn refuse_reply_of_session(&mut self, value: &TreeNode) {
+        let message = "\"reply\" cannot be used with a session, whose replies are not kept".to_owned();
+        let error = self.diagnostics.error(code::KEYS_EXCLUDE, value.place, message).at(&value.pointer);
+        error.help("send the command without \"session:\", or use \"sh\" with \"prints\"");
     }
 
     pub(crate) fn check_session(&mut self, session: &Session, value: &TreeNode) {

@@ -61,13 +61,18 @@ impl<'a> Reading<'a> {
         self.vocabulary.real_servers && is_real_server_name(name) && !is_taken
     }
 
+    fn is_application(&self, target: &Target) -> bool {
+        match target {
+            Target::Terminal(name) => self.application_hosts.contains(name),
+            other => *other == Target::Sender,
+        }
+    }
+
     fn check_known(&mut self, place: &TreeNode, target: &Target) {
         match target {
             Target::Node(name) if self.is_real_server(name) => (),
-            Target::Node(name) => match target.entry_id() {
-                Some(id) => self.check_entry_id(place, id),
-                None => self.check_node(place, name, true),
-            },
+            Target::Node(name) => self.check_node(place, name, true),
+            Target::TargetsOf(id) => self.check_entry_id(place, id),
             Target::MasterOfNode(inner) => self.check_known(place, inner),
             Target::ReplicaOf(inner) | Target::ReplicasOf(inner) => {
                 self.check_known(place, inner);
@@ -132,17 +137,17 @@ impl<'a> Reading<'a> {
                 let help = "a client can be paused, partitioned and cut off";
                 (format!("the client \"{name}\" is not allowed here: expected a node"), help)
             }
-            sender if sender.is_sender() && !self.entry.is_some_and(|entry| entry.has_request) => {
+            sender @ Target::Sender if !self.entry.is_some_and(|entry| entry.has_request) => {
                 let help = "name the host, or wait for a request with \"when\": { \"command\": … }";
                 (format!("\"{sender}\" is not allowed here: no request triggers this entry"), help)
             }
-            host @ Target::Terminal(name) if host.is_sender() || self.application_hosts.contains(name) => {
-                if allowed.applications && matches!(target, Target::Terminal(_)) {
+            host if self.is_application(host) => {
+                if allowed.applications && target == host {
                     return;
                 }
                 let help = "an application can be crashed, stopped, restarted, paused, slowed, partitioned, cut off, and given \
                      a wrong clock";
-                (format!("the application \"{name}\" is not allowed here: expected a node"), help)
+                (format!("the application \"{host}\" is not allowed here: expected a node"), help)
             }
             Target::Terminal(name) if !allowed.terminals || !matches!(target, Target::Terminal(_)) => {
                 let help = "a terminal can be crashed, paused, partitioned and cut off";

@@ -4,15 +4,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rcsim_protocol::Gather;
 
-use super::restart::restart_id;
+use super::restart::{restart_change, restart_id};
 use super::rollout::{done_id, terminal_name};
 use super::{CurrentEntry, Placed, Reading, did_you_mean};
 use crate::code;
 use crate::json::Json;
 use crate::keys::{KeyValue, default};
+use crate::migrations::{is_reserved_word, origins_in_old_plan, session_in_command};
 use crate::model::{
-    Action, ActionKind, CommandLine, Edge, Entry, EntryKeys, Extension, ROLLOUT, Rollout, TIMELINE, When,
-    followed_id, split_edge,
+    Action, ActionKind, CommandLine, Edge, Entry, EntryKeys, Origin, Predecessor, ROLLOUT, Rollout, TIMELINE,
+    When,
 };
 use crate::shape::variant_of;
 use crate::source::{TextRange, TreeData, TreeNode};
@@ -47,9 +48,15 @@ impl KeyValue for Entry {
             }
         }
         reading.check_since(&read);
-        let complete = read.iter().map(|placed| placed.entry.clone()).collect();
+        let complete: Option<Vec<Entry>> = read.iter().map(|placed| placed.entry.clone()).collect();
         reading.entries.extend(read);
-        complete
+        let mut timeline = complete?;
+        // A file that gives no origin may be older than the key.
+        if list.elements().iter().all(|node| node.get("origin").is_none()) {
+            let origins = origins_in_old_plan(&timeline).unwrap_or_default();
+            timeline.iter_mut().zip(origins).for_each(|(entry, origin)| entry.origin = origin);
+        }
+        Some(timeline)
     }
 }
 
@@ -80,10 +87,7 @@ impl Reading<'_> {
         self.entry = Some(CurrentEntry { index, is_triggered, has_request });
         let (action, rollout) = match is_rollout(node) {
             true => (Some(Action::Check(Vec::new())), Some(Rollout::read(node, &Rollout::KIND, self))),
-            false => {
-                let extension = Extension::read_variant(tag, node, self).map(Action::from);
-                (extension.or_else(|| Action::read_variant(tag, node, self)), None)
-            }
+            false => (self.action(tag, node), None),
         };
         self.entry = None;
         if let (Some(action), Some(value)) = (&action, node.get(tag)) {
@@ -96,23 +100,32 @@ impl Reading<'_> {
         }
         self.check_restart_settings(node);
         let mut keys = keys?;
-        let origin = keys.origin.take();
-        let mut entry = Entry { id: id?, must_fire: keys.must_fire, when: keys.when()?, action: action? };
+        let origin = keys.origin.take().unwrap_or(Origin::User);
+        let must_fire = keys.must_fire;
+        let mut entry = Entry { must_fire, origin, ..Entry::new(id?, keys.when()?, action?) };
         self.follow_last_steps(&mut entry.when);
-        let entries = match rollout {
-            Some(rollout) => self.expand_rollout(&rollout?, entry, node)?,
-            None => self.expand_action(entry, node)?,
-        };
-        self.origins.extend(entries.iter().filter_map(|entry| Some((entry.id.clone(), origin.clone()?))));
-        Some(entries)
+        match rollout {
+            Some(rollout) => self.expand_rollout(&rollout?, &entry, node),
+            None => self.expand_action(entry, node),
+        }
+    }
+
+    /// Reads the action whose first key is `tag`.
+    fn action(&mut self, tag: &str, node: &TreeNode) -> Option<Action> {
+        let action = Action::read_variant(tag, node, self)?;
+        let Some(session) = session_in_command(&action) else { return Some(action) };
+        if matches!(action, Action::Command { reply: Some(_), .. }) {
+            self.refuse_reply_of_session(node.get(tag)?);
+        }
+        Some(Action::Session(session))
     }
 
     /// Reads the keys that an action has no field for. Returns the entry, and the restart that its `for` stands for.
-    fn expand_action(&mut self, entry: Entry, node: &TreeNode) -> Option<Vec<Entry>> {
-        if entry.action.kind() == ActionKind::Restart {
-            self.read_restart_change(&entry.id, node);
+    fn expand_action(&mut self, mut entry: Entry, node: &TreeNode) -> Option<Vec<Entry>> {
+        if entry.kind() == ActionKind::Restart {
+            entry.restart_change = restart_change(node);
         }
-        self.read_aim(&entry, node);
+        entry.aim = self.aim(node);
         let restart = match node.get("for") {
             Some(length) if has_restart(node) => Some(self.restart_after(&entry, length)?),
             _ => None,
@@ -138,14 +151,13 @@ impl Reading<'_> {
         let When::Following { since, .. } = when else { return };
         for other in since {
             if let Some(last_step) = self.last_step(other) {
-                other.clone_from(last_step);
+                *other = Predecessor::start_of(last_step);
             }
         }
     }
 
-    fn last_step(&self, reference: &str) -> Option<&String> {
-        let (edge, id) = split_edge(reference);
-        if edge == Edge::End { self.last_steps.get(id) } else { None }
+    fn last_step(&self, reference: &Predecessor) -> Option<&String> {
+        if reference.edge == Edge::End { self.last_steps.get(&reference.id) } else { None }
     }
 
     fn check_step_id(&mut self, id: &str, node: &TreeNode) {
@@ -189,8 +201,9 @@ impl Reading<'_> {
             let since = placed.node.get("when").and_then(|when| when.get("since"));
             for name in since.map(TreeNode::elements).unwrap_or_default() {
                 let Some(text) = name.text() else { continue };
-                let last_step = self.last_step(text);
-                let id = followed_id(text);
+                let predecessor = Predecessor::from_text(text);
+                let last_step = self.last_step(&predecessor);
+                let id = predecessor.id.as_str();
                 if acting.contains(last_step.map_or(id, String::as_str)) {
                     continue;
                 }
@@ -257,8 +270,7 @@ impl Reading<'_> {
 
     /// Checks an id that the file gives; `first` is the place of its first use.
     fn check_id(&mut self, id: &str, value: &TreeNode, first: TextRange) {
-        // A file may be older than an extension, and use its word.
-        if ActionKind::from_word(id).is_some_and(|kind| !kind.is_extension()) {
+        if ActionKind::from_word(id).is_some_and(is_reserved_word) {
             let message = format!("\"{id}\" is the name of an action, so it cannot be an id");
             self.diagnostics.error(code::NAME_TWICE, value.place, message).at(&value.pointer);
         }
@@ -298,7 +310,7 @@ fn acting_ids<'e>(entries: &[&'e Entry]) -> BTreeSet<&'e str> {
     for (index, entry) in entries.iter().enumerate() {
         if let When::Following { since, .. } = &entry.when {
             missing[index] = since.len();
-            since.iter().for_each(|id| followers.entry(followed_id(id)).or_default().push(index));
+            since.iter().for_each(|other| followers.entry(&other.id).or_default().push(index));
         }
     }
     let mut ready: Vec<usize> = (0..entries.len()).filter(|index| missing[*index] == 0).collect();

@@ -104,8 +104,13 @@ fn expectation() -> impl Strategy<Value = Expectation> {
         (event_filter(), count()).prop_map(|(event, count)| Expectation::Seen { event, count }),
         event_filter().prop_map(|event| Expectation::Seen { event, count: Count::NONE }),
         Just(Expectation::Finding("S11".to_owned())),
-        (count(), proptest::option::of(Just(rcsim_observe::LossCause::LastWords)))
-            .prop_map(|(count, because)| Expectation::LostAcknowledgedWrites { count, because }),
+        (count(), proptest::option::of(Just(rcsim_observe::LossCause::LastWords))).prop_map(
+            |(count, because)| Expectation::LostAcknowledgedWrites(LostWrites {
+                count,
+                because,
+                confirmed_by: None
+            })
+        ),
         (client(), count()).prop_map(|(client, count)| Expectation::Answered { client, count }),
         (client(), count()).prop_map(|(client, count)| Expectation::StaleReads { client, count }),
         any::<bool>().prop_map(Expectation::Linearizable),
@@ -290,12 +295,14 @@ fn timeline() -> impl Strategy<Value = Vec<Entry>> {
                 if let When::Following { since, awaits, within, .. } = &mut when
                     && index > 0
                 {
-                    since.extend((0..index).step_by(2).map(|earlier| format!("e-{earlier}")));
+                    since.extend(
+                        (0..index).step_by(2).map(|earlier| Predecessor::start_of(format!("e-{earlier}"))),
+                    );
                     if index > 3 {
                         (*awaits, *within) = (Awaited::Nothing, None);
                     }
                 }
-                Entry { id: format!("e-{index}"), when, action, must_fire }
+                Entry { must_fire, ..Entry::new(format!("e-{index}"), when, action) }
             })
             .collect()
     })
@@ -333,15 +340,6 @@ fn cluster() -> impl Strategy<Value = Cluster> {
         extra,
         zones: Some(rcsim_scenario::Zones::Count(3)),
         liveness_probe: None,
-        restart_changes: std::collections::BTreeMap::new(),
-        origins: std::collections::BTreeMap::new(),
-        aims: std::collections::BTreeMap::new(),
-        end: None,
-        exercise: None,
-        data: None,
-        hosts: Vec::new(),
-        included_bugs: Vec::from_iter((extra == 1).then(|| "tied-sort".to_owned())),
-        request_faults: None,
         formed: true,
         config_file: if extra == 0 { ConfigFile::Writable } else { ConfigFile::ReadOnly },
         settings: vec![("cluster-node-timeout".to_owned(), timeout.to_string())],
@@ -443,6 +441,12 @@ fn scenario() -> impl Strategy<Value = Scenario> {
         nemesis: plan.1,
         expect: plan.2,
         lesson: lesson(),
+        data: None,
+        hosts: Vec::new(),
+        request_faults: None,
+        end: None,
+        included_bugs: Vec::from_iter(run.2.map(|_| "tied-sort".to_owned())),
+        exercise: None,
         log: vec![LogMoment {
             at: Span::from_secs(1),
             event: "fail".to_owned(),

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use rcsim_protocol::Gather;
-use rcsim_scenario::PlannedEntry;
+use rcsim_scenario::Entry;
 
 /// The IDs of all timeline entries, and a generator of further ones.
 #[derive(Clone, Debug)]
@@ -14,7 +14,7 @@ pub(crate) struct EntryIds {
 }
 
 impl EntryIds {
-    pub(super) fn new(planned: &[PlannedEntry]) -> EntryIds {
+    pub(super) fn new(planned: &[Entry]) -> EntryIds {
         EntryIds { taken: planned.iter().map(|entry| entry.id.clone()).gather(), numbers: BTreeMap::new() }
     }
 
@@ -38,7 +38,7 @@ impl EntryIds {
         self.taken.insert(id.to_owned());
     }
 
-    pub(super) fn assert_bookkeeping(&self, planned: &[PlannedEntry]) {
+    pub(super) fn assert_bookkeeping(&self, planned: &[Entry]) {
         assert_eq!(self.taken, EntryIds::new(planned).taken, "the IDs of the entries");
     }
 }

@@ -22,9 +22,7 @@ use std::collections::BTreeSet;
 use rcsim_devices::{Delivery, DiskFaultId, HostIx, RuleId};
 use rcsim_observe::{Event, Place};
 use rcsim_protocol::Command;
-use rcsim_scenario::{
-    Action, Addition, Aim, Argument, Entry, Extension, PlannedAction, Session, Span, Target, When,
-};
+use rcsim_scenario::{Action, Aim, Argument, Entry, Session, Span, Target, When};
 
 use crate::clients::Clients;
 use crate::event::{TerminalIx, WorldEvent};
@@ -102,13 +100,10 @@ impl Faults {
             // The entry ends when its program exits.
             return cx.terminals.submit_program(run.entry, program.terminal, cluster);
         }
-        if let Err(why) = cluster.members().check_real_servers_joined(entry.kind, &entry.targets()) {
+        if let Err(why) = cluster.members().check_real_servers_joined(entry.kind(), &entry.action.targets()) {
             cluster.io.journal.real_server_warnings.push(format!("{why}; {} acts without it", entry.id));
         }
-        let undo = match &entry.action {
-            PlannedAction::Basic(action) => self.perform_action(action, run, cx),
-            PlannedAction::Extension(action) => self.perform_extension(action, run, cx),
-        };
+        let undo = self.perform_action(&entry.action, run, cx);
         cx.cluster.ledger.compare_targets(run.entry);
         note_silent_nodes(&mut cx.cluster);
         if self.procedures.iter().any(|it| it.entry() == run.entry) {
@@ -122,7 +117,7 @@ impl Faults {
         if undo.is_empty() {
             return cx.cluster.record_entry_end(run.entry);
         }
-        if let Some(duration) = entry.length.or_else(|| entry.basic()?.grace()) {
+        if let Some(duration) = entry.action.length().or(entry.action.grace()) {
             cx.cluster.schedule.after(duration, WorldEvent::EndFault { fault: self.started.len() as u32 });
         }
         self.active.insert(self.started.len());
@@ -164,8 +159,7 @@ impl Faults {
         let id = ids.next_id(action.kind().word());
         ids.take(&id);
         let when = When::At(Span::from_nanos(schedule.now().0));
-        let entries = vec![Entry { id, when, action, must_fire: true }];
-        io.plan.append(Addition { entries, ..Addition::default() }, &mut io.scenario);
+        io.plan.append(vec![Entry::new(id, when, action)], &mut io.scenario);
         ledger.add_entry(&io.plan[entry]);
         self.execute_entry(EntryRun::first(entry), cx);
         entry
@@ -174,16 +168,16 @@ impl Faults {
     /// Appends entries that only follow each other to the timeline, and executes the first if it has a time.
     pub(crate) fn append_entries(
         &mut self,
-        addition: Addition,
+        entries: Vec<Entry>,
         cx: &mut FaultContext<'_>,
     ) -> Result<(), String> {
         let ClusterContext { io, ledger, triggers, schedule, .. } = &mut cx.cluster;
         let first = io.plan.len();
         let ids = self.entry_ids(io);
-        if let Some(entry) = addition.entries.iter().find(|entry| ids.is_taken(&entry.id)) {
+        if let Some(entry) = entries.iter().find(|entry| ids.is_taken(&entry.id)) {
             return Err(format!("the id \"{}\" is taken", entry.id));
         }
-        io.plan.append(addition, &mut io.scenario);
+        io.plan.append(entries, &mut io.scenario);
         for entry in &io.plan[first..] {
             ids.take(&entry.id);
             ledger.add_entry(entry);
@@ -270,7 +264,19 @@ impl Faults {
                 return machine::slow_down_event_loop(node, *each_loop, run, cx);
             }
             Action::Command { node, argv, .. } => self.send_console_command(node, argv, run, cluster),
-            Action::Cli { .. } | Action::Script { .. } => {
+            Action::Session(session) => self.write_to_session(session, run, cluster),
+            Action::LoseReply(_) | Action::ResetConnection(_) => request::reset_connection(run, cluster),
+            Action::LagReplicas { who, by, .. } => return request::lag_replicas(who, *by, run, cluster),
+            Action::LoseWrite { away, .. } => {
+                self.start_procedure(request::lose_write(*away, run, cluster), run, cluster)
+            }
+            Action::Failover { who, option } => {
+                self.start_procedure(request::fail_over(who, *option, run, cluster), run, cluster)
+            }
+            Action::MoveSlot { is_half, stop, .. } => {
+                self.start_procedure(request::move_slot(*is_half, *stop, run, cluster), run, cluster)
+            }
+            Action::Cli { .. } | Action::Script { .. } | Action::Audit { .. } | Action::Exec { .. } => {
                 panic!("entry {} is a program and needs a terminal", run.entry)
             }
             Action::Check(_) => {
@@ -281,37 +287,17 @@ impl Faults {
         Vec::new()
     }
 
-    /// Like [`Faults::perform_action`], for an extension.
-    fn perform_extension(
+    /// Starts a fault that takes several steps, or notes why it cannot start.
+    fn start_procedure(
         &mut self,
-        action: &Extension,
+        procedure: Result<Procedure, String>,
         run: EntryRun,
-        cx: &mut FaultContext<'_>,
-    ) -> Vec<Undo> {
-        let cluster = &mut cx.cluster;
-        let mut procedure = None;
-        match action {
-            Extension::Session(session) => self.write_to_session(session, run, cluster),
-            Extension::LoseReply(_) | Extension::ResetConnection(_) => {
-                request::reset_connection(run, cluster)
-            }
-            Extension::LagReplicas { who, by, .. } => return request::lag_replicas(who, *by, run, cluster),
-            Extension::LoseWrite { away, .. } => procedure = Some(request::lose_write(*away, run, cluster)),
-            Extension::Failover { who, option } => {
-                procedure = Some(request::fail_over(who, *option, run, cluster))
-            }
-            Extension::MoveSlot { is_half, stop, .. } => {
-                procedure = Some(request::move_slot(*is_half, *stop, run, cluster))
-            }
-            Extension::Audit { .. } | Extension::Exec { .. } => {
-                unreachable!("a program starts at its terminal")
-            }
+        cx: &mut ClusterContext<'_>,
+    ) {
+        match procedure {
+            Ok(procedure) => self.procedures.push(procedure),
+            Err(obstacle) => cx.ledger.note_obstacle(run.entry, obstacle),
         }
-        match procedure.transpose() {
-            Ok(procedure) => self.procedures.extend(procedure),
-            Err(obstacle) => cluster.ledger.note_obstacle(run.entry, obstacle),
-        }
-        Vec::new()
     }
 
     /// Sends a Redis command to each target node directly, bypassing the simulated network.

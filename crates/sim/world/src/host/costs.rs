@@ -37,7 +37,7 @@ pub(super) fn bytes_duration(bytes: u64, rate: Option<Bandwidth>, ns_per_byte: u
 
 /// The least time in which the disk writes or reads these bytes.
 pub(super) fn disk_duration(bytes: u64, scenario: &Scenario) -> Span {
-    bytes_duration(bytes, scenario.data().and_then(|data| data.rates.disk), 0)
+    bytes_duration(bytes, scenario.data.as_ref().and_then(|data| data.rates.disk), 0)
 }
 
 /// Converts `rdb-key-save-delay` or `key-load-delay` to ns per key. A value of -N means 1 µs every N keys (CF-41).

@@ -214,7 +214,7 @@ impl<'a> HostHandle<'a> {
         }
         if let Some(version) = version {
             let closest = cx.io.binaries.select_server(cx.place(), version, &cx.io.scenario);
-            let version = cx.io.binaries.binary_of(cx.place()).map_or(version, |_| closest.into());
+            let version = cx.io.binaries.binary_of(cx.place()).map_or(version, |_| closest);
             let mut settings = cx.machine.settings.clone();
             settings.change_version(cx.machine.behaviour.version, version);
             cx.set_settings(settings);

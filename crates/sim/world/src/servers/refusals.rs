@@ -88,7 +88,7 @@ fn check_rules_and_settings(scenario: &Scenario, node: &str) -> Result<(), Strin
              or let {node} run the model"
         ));
     }
-    if scenario.data().is_some() {
+    if scenario.data.is_some() {
         return Err(format!(
             "{node} cannot run a server binary with `data`, because only the model can count data without storing \
              them: remove `data`, or run the model on all nodes"

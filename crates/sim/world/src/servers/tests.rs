@@ -105,7 +105,7 @@ fn only_a_cluster_of_models_and_binaries_leaves_an_optional_atomic_migration_out
         let argv =
             ["CLUSTER", "MIGRATION", "IMPORT", "0", "0"].map(|word| Argument::Text(word.to_owned())).into();
         let action = Action::Command { node: Target::Node("n2".to_owned()), argv, reply: None };
-        let entry = Entry { id: "a".to_owned(), when: When::At(Span::from_secs(1)), action, must_fire };
+        let entry = Entry { must_fire, ..Entry::new("a".to_owned(), When::At(Span::from_secs(1)), action) };
         let scenario = Scenario { timeline: vec![entry], ..Scenario::named("a") };
         *without_optional_migrations(&scenario, servers) != scenario
     };

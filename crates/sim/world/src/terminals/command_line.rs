@@ -81,7 +81,7 @@ pub(crate) fn expand_argument(argument: &Argument, io: &Io) -> String {
         }
         (Argument::IpOf(_), Some(place)) => io.addresses.ip(host_of(place)).to_string(),
         (Argument::PortOf(_), Some(place)) => io.addresses.ports(place).client.to_string(),
-        (Argument::Extension(_), _) | (_, None) => String::new(),
+        (_, None) => String::new(),
     }
 }
 

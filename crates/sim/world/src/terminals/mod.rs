@@ -54,8 +54,9 @@ impl Terminals {
         let programs = io.plan.iter().filter_map(|entry| entry.program());
         let names: Vec<String> = io
             .scenario
-            .hosts()
-            .into_iter()
+            .hosts
+            .iter()
+            .cloned()
             .chain(programs.map(|program| program.terminal.to_owned()))
             .collect();
         let mut terminals = Terminals::default();

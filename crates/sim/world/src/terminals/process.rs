@@ -11,7 +11,7 @@ use rcsim_devices::HostIx;
 use rcsim_engine::{Nanos, Span};
 use rcsim_observe::{Gap, Place};
 use rcsim_process_api::{BinaryProcess, Clock, Exit, FilesRead, HostFiles, Input, Invocation, Note, Output};
-use rcsim_scenario::{Extension, MemberRole, PlannedAction};
+use rcsim_scenario::{Action, MemberRole};
 
 use super::application::Application;
 use super::command_line::expand_lines;
@@ -267,7 +267,7 @@ fn invocation(
     files: Option<Arc<dyn HostFiles>>,
     io: &Io,
 ) -> Invocation {
-    let PlannedAction::Extension(Extension::Exec { words, variables, .. }) = &io.plan[entry].action else {
+    let Action::Exec { words, variables, .. } = &io.plan[entry].action else {
         panic!("entry {entry} was started as a process but is no exec")
     };
     let nodes = (NODES_VARIABLE.to_owned(), Some(node_addresses(io).join(",")));

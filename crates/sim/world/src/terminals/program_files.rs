@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use rcsim_process_api::{BinaryProcess, HostFiles};
-use rcsim_scenario::{Extension, PlannedAction};
+use rcsim_scenario::Action;
 
 use super::process::Start;
 use crate::timeline::ClusterContext;
@@ -29,7 +29,7 @@ impl ProgramFiles {
         cx: &mut ClusterContext<'_>,
     ) {
         let action = &cx.io.plan[start.entry].action;
-        if !matches!(action, PlannedAction::Extension(Extension::Exec { is_persistent: true, .. })) {
+        if !matches!(action, Action::Exec { is_persistent: true, .. }) {
             return self.dropped.extend(program.written_paths());
         }
         match program.copy_files() {

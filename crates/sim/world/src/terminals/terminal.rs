@@ -16,8 +16,7 @@ use rcsim_engine::{Nanos, Stream};
 use rcsim_observe::summary::{ProgramEnd, ProgramRun, Said};
 use rcsim_observe::{Event, Place};
 use rcsim_process_api::FilesRead;
-use rcsim_scenario::PlannedAction::{self, Basic};
-use rcsim_scenario::{Action, Extension};
+use rcsim_scenario::Action;
 
 use super::application::Application;
 use super::audit::audit_as_program;
@@ -185,15 +184,13 @@ impl Terminal {
         let Some((entry, custom)) = self.queue.pop_front() else { return };
         let title = cx.io.plan[entry].program().map(|program| program.title).unwrap_or_default();
         let (program, line) = match (&cx.io.plan[entry].action, custom) {
-            (Basic(Action::Cli { line, .. }), Some(program)) => (program, line.to_string()),
-            (Basic(Action::Cli { line, typed, .. }), None) => {
+            (Action::Cli { line, .. }, Some(program)) => (program, line.to_string()),
+            (Action::Cli { line, typed, .. }, None) => {
                 (redis_cli_at_terminal(&expand_command_line(line, cx.io), &expand_lines(typed, cx.io)), title)
             }
-            (Basic(Action::Script { script, .. }), _) => (script_as_program(script, self.host, cx), title),
-            (PlannedAction::Extension(Extension::Audit { rounds, shutdown, .. }), _) => {
-                (audit_as_program(*rounds, *shutdown, cx), title)
-            }
-            (PlannedAction::Extension(Extension::Exec { .. }), _) => {
+            (Action::Script { script, .. }, _) => (script_as_program(script, self.host, cx), title),
+            (Action::Audit { rounds, shutdown, .. }, _) => (audit_as_program(*rounds, *shutdown, cx), title),
+            (Action::Exec { .. }, _) => {
                 return self.start_process(entry, title, cx);
             }
             _ => panic!("entry {entry} was queued at a terminal but is not a program"),

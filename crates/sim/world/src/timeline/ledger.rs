@@ -10,7 +10,7 @@ use rcsim_engine::Nanos;
 use rcsim_observe::Place;
 use rcsim_observe::changing_targets::ChangingTargets;
 use rcsim_observe::summary::FaultLedger;
-use rcsim_scenario::{Action, Aim, MessageAim, PlannedAction, PlannedEntry};
+use rcsim_scenario::{Action, Aim, Entry, MessageAim};
 
 use crate::host::Hosts;
 use crate::io::Io;
@@ -44,14 +44,14 @@ struct EntryEffects {
 }
 
 impl Ledger {
-    pub(crate) fn new(timeline: &[PlannedEntry]) -> Ledger {
+    pub(crate) fn new(timeline: &[Entry]) -> Ledger {
         let mut ledger = Ledger::default();
         timeline.iter().for_each(|entry| ledger.add_entry(entry));
         ledger
     }
 
     /// Adds empty counters for an entry that is appended to the timeline.
-    pub(crate) fn add_entry(&mut self, entry: &PlannedEntry) {
+    pub(crate) fn add_entry(&mut self, entry: &Entry) {
         let list = if entry.checks().is_some() { &mut self.checks } else { &mut self.faults };
         list.push(self.entries.len());
         self.entries.push(EntryEffects::default());
@@ -143,20 +143,14 @@ impl Ledger {
         let (entry, effects) = io.plan.get(index).zip(self.entries.get(index))?;
         Some(FaultLedger {
             id: entry.id.clone(),
-            kind: entry.kind.word().to_owned(),
+            kind: entry.kind().word().to_owned(),
             targets: effects.targets.clone(),
             started_ns: effects.started_ns.clone(),
             must_fire: entry.must_fire,
-            says: match &entry.action {
-                PlannedAction::Basic(action) => describe_action(action, entry.aim),
-                PlannedAction::Extension(action) => {
-                    let obstacle = effects.obstacle.as_ref().map(|it| format!("(given up: {it})"));
-                    action
-                        .details()
-                        .into_iter()
-                        .chain(obstacle)
-                        .reduce(|details, obstacle| format!("{details} {obstacle}"))
-                }
+            says: match (describe_action(&entry.action, entry.aim), &effects.obstacle) {
+                (Some(details), Some(obstacle)) => Some(format!("{details} (given up: {obstacle})")),
+                (None, Some(obstacle)) => Some(format!("(given up: {obstacle})")),
+                (details, None) => details,
             },
             effect: effects.effect_counts_including_devices(hosts, io),
         })
@@ -225,8 +219,13 @@ fn describe_action(action: &Action, aim: Option<Aim>) -> Option<String> {
             Some(if let Some(Aim::Messages(aim)) = aim { messages + &describe_aim(aim) } else { messages })
         }
         Action::Crash(_) if aim == Some(Aim::Child) => Some("its forked child".to_owned()),
-        Action::Cli { .. } | Action::Script { .. } => action.program().map(|program| program.title),
-        _ => None,
+        Action::Session(session) => Some(session.to_string()),
+        Action::MoveSlot { is_half, .. } => {
+            Some(if *is_half { "half of a slot" } else { "a slot" }.to_owned())
+        }
+        Action::Failover { option, .. } => Some(option.command().to_string()),
+        Action::LagReplicas { by, .. } => Some(format!("by {by}")),
+        _ => action.program().map(|program| program.title),
     }
 }
 

@@ -7,7 +7,7 @@ use rcsim_devices::HostIx;
 use rcsim_engine::{Nanos, Span};
 use rcsim_observe::{Event, Place};
 use rcsim_protocol::NodeIx;
-use rcsim_scenario::{Awaited, Edge, EventFilter, Plan, PlannedEntry, Target, When};
+use rcsim_scenario::{Awaited, Edge, Entry, EventFilter, Plan, Target, When};
 
 use crate::event::{Schedule, WorldEvent};
 use crate::host::{EventListener, HostList};
@@ -62,25 +62,22 @@ pub(crate) struct TriggerEvent<'a> {
 }
 
 impl Triggers {
-    pub(crate) fn new(timeline: &[PlannedEntry]) -> Triggers {
+    pub(crate) fn new(plan: &Plan) -> Triggers {
         let mut triggers = Triggers::default();
-        triggers.add_entries(0, timeline);
+        triggers.add_entries(0, plan);
         triggers
     }
 
     /// Adds the entries from index `first` on. They can only follow each other.
-    pub(crate) fn add_entries(&mut self, first: usize, timeline: &[PlannedEntry]) {
-        for (entry, PlannedEntry { when, request, predecessors, .. }) in
-            (first as u32..).zip(&timeline[first..])
-        {
-            if let Some((filter, remaining)) = when.event()
-                && request.is_none()
-            {
+    pub(crate) fn add_entries(&mut self, first: usize, plan: &Plan) {
+        for (entry, predecessors) in (first as u32..).zip(plan.predecessors_from(first)) {
+            let when = &plan[entry as usize].when;
+            if let Some((filter, remaining)) = when.event() {
                 let waiters = self.event_waiters.entry(filter.name.clone()).or_default();
                 waiters.push(EventWaiter { entry, filter, remaining });
             }
             let When::Following { .. } = when else { continue };
-            for (edge, predecessor) in predecessors {
+            for (edge, predecessor) in &predecessors {
                 let followers = match edge {
                     Edge::End => &mut self.followers_by_ending,
                     Edge::Begin => &mut self.followers_by_predecessor,
@@ -96,14 +93,14 @@ impl Triggers {
     /// predecessor.
     pub(crate) fn schedule_entries(&mut self, first: usize, io: &mut Io, schedule: &mut Schedule) {
         let plan = io.plan.clone();
-        for (entry, PlannedEntry { when, .. }) in (first as u32..).zip(&plan[first..]) {
+        for (entry, Entry { when, .. }) in (first as u32..).zip(&plan[first..]) {
             let at = match when {
                 When::At(at) | When::Every { from: at, .. } => Nanos(at.as_nanos()),
-                When::OnEvent { .. } => {
+                When::OnRequest { .. } => {
                     io.await_request(entry as usize);
                     continue;
                 }
-                When::On { .. } | When::Following { .. } => continue,
+                When::On { .. } | When::OnEvent { .. } | When::Following { .. } => continue,
             };
             schedule.at(at, WorldEvent::ExecuteEntry { entry, trigger_host: None, round: 0 });
         }
@@ -155,7 +152,7 @@ impl Triggers {
         let deadline = within.map(|within| Nanos(since.0.saturating_add(within.as_nanos())));
         let is_reached = match awaits {
             Awaited::Nothing => true,
-            Awaited::Event { .. } => false,
+            Awaited::Event { .. } | Awaited::Request { .. } => false,
             Awaited::States { states, node } => {
                 let observers = node.as_ref().map(|node| view.members().resolve_to_nodes(node));
                 states.iter().all(|state| view.check_state(*state, observers.as_deref()).is_ok())
@@ -251,16 +248,14 @@ impl EventListener for Triggers {
 
 impl Follower {
     /// Starts to wait for the entry's condition if all its predecessors have run.
-    fn start_waiting_if_ready(&mut self, planned: &PlannedEntry, entry: u32, schedule: &mut Schedule) {
+    fn start_waiting_if_ready(&mut self, planned: &Entry, entry: u32, schedule: &mut Schedule) {
         if self.waiting_since.is_some() || self.pending_predecessors > 0 {
             return;
         }
         self.waiting_since = Some(schedule.now());
         let first_poll = match &planned.when {
             // An entry that waits for an event needs polling only for its timeout.
-            When::Following { awaits: Awaited::Event { .. }, within, .. } if planned.request.is_none() => {
-                *within
-            }
+            When::Following { awaits: Awaited::Event { .. }, within, .. } => *within,
             _ => Some(Span::ZERO),
         };
         if let Some(delay) = first_poll {

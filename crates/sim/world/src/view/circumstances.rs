@@ -7,8 +7,8 @@ use rcsim_observe::circumstances::{
 };
 use rcsim_protocol::phrases::rounded;
 use rcsim_scenario::{
-    Action, Address, ClientSpec, DiskContents, Distribution, FsyncFault, LivenessProbe, NetworkSpec,
-    PlannedEntry, Span,
+    Action, Address, ClientSpec, DiskContents, Distribution, Entry, FsyncFault, LivenessProbe, NetworkSpec,
+    Span,
 };
 
 use super::At;
@@ -61,9 +61,9 @@ impl At<'_> {
     }
 }
 
-fn of_entry(entry: &PlannedEntry) -> KeyValues {
-    let length = ("for", entry.length.map(readable));
-    let Some(action) = entry.basic() else { return given(vec![length]) };
+fn of_entry(entry: &Entry) -> KeyValues {
+    let length = ("for", entry.action.length().map(readable));
+    let action = &entry.action;
     let flag = |is_set: bool| is_set.then(|| "true".to_owned());
     let restart = |disk: DiskContents, address: Address| {
         vec![

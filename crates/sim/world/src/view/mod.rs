@@ -144,7 +144,7 @@ impl WorldView for At<'_> {
     }
 
     fn has_bulk(&self) -> bool {
-        self.io.scenario.data().is_some()
+        self.io.scenario.data.is_some()
     }
 
     fn disk_troubled_until_ns(&self, place: Place) -> u64 {

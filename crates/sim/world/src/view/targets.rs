@@ -49,13 +49,9 @@ impl Members<'_> {
         };
         let pick_one = |hosts: &[HostIx]| Vec::from_iter(run.random_stream(self.io()).pick(hosts).copied());
         match target {
-            Target::Node(name) => match target.entry_id() {
-                Some(id) => self.io().last_targets.get(id).cloned().unwrap_or_default(),
-                None => named(name, |it| matches!(it, HostRole::Node(_) | HostRole::RealServer(_))),
-            },
-            sender if sender.is_sender() => {
-                Vec::from_iter(self.io().requests.hit(run.entry).map(|hit| hit.host))
-            }
+            Target::Node(name) => named(name, |it| matches!(it, HostRole::Node(_) | HostRole::RealServer(_))),
+            Target::TargetsOf(id) => self.io().last_targets.get(id).cloned().unwrap_or_default(),
+            Target::Sender => Vec::from_iter(self.io().requests.hit(run.entry).map(|hit| hit.host)),
             Target::Client(name) => named(name, |it| matches!(it, HostRole::Client(_))),
             Target::Terminal(name) => {
                 named(name, |it| matches!(it, HostRole::Terminal(_) | HostRole::RealServer(_)))

@@ -58,7 +58,7 @@ impl EventHandler for World {
                 let (faults, mut cx) = self.split_into_parts(schedule);
                 faults.continue_procedure(entry as usize, &mut cx);
             }
-            WorldEvent::PollEntry { entry } if self.io.plan[entry as usize].request.is_some() => {
+            WorldEvent::PollEntry { entry } if self.io.plan[entry as usize].when.request().is_some() => {
                 self.io.await_request(entry as usize)
             }
             WorldEvent::PollEntry { entry } => {

@@ -23,7 +23,7 @@ use rcsim_observe::{
 };
 use rcsim_protocol::Reply;
 use rcsim_protocol::resp::CommandDecoder;
-use rcsim_scenario::{Action, Addition, CommandLine, NodeOverride, Plan, Scenario, State, Target};
+use rcsim_scenario::{Action, CommandLine, Entry, NodeOverride, Plan, Scenario, State, Target};
 
 use crate::clients::Clients;
 use crate::event::Schedule;
@@ -265,9 +265,9 @@ impl World {
     ///
     /// # Errors
     /// One of their IDs is taken.
-    pub fn add_entries(&mut self, addition: Addition, schedule: &mut Schedule) -> Result<(), String> {
+    pub fn add_entries(&mut self, entries: Vec<Entry>, schedule: &mut Schedule) -> Result<(), String> {
         let (faults, mut cx) = self.split_into_parts(schedule);
-        faults.append_entries(addition, &mut cx)
+        faults.append_entries(entries, &mut cx)
     }
 
     /// Whether the timeline entry with this ID has ended; `None` if there is no such entry.

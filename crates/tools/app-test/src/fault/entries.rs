@@ -1,9 +1,9 @@
 //! Writes a fault as timeline entries, and recognises it in those of a saved finding.
 
 use rcsim_scenario::{
-    Action, ActionKind, Address, DiskContents, Extension, FailoverOption, Plan, PlannedAction, PlannedEntry,
-    Readiness, ReadyState, RequestFilter, RequestMoment, Rollout, RolloutAddress, RolloutOrder, Scenario,
-    Session, Span, Target, When,
+    Action, ActionKind, Address, DiskContents, Entry, FailoverOption, Plan, Readiness, ReadyState,
+    RequestFilter, RequestMoment, Rollout, RolloutAddress, RolloutOrder, Scenario, Session, Span, Target,
+    When,
 };
 
 use super::Fault;
@@ -66,36 +66,34 @@ impl Fault {
     ) {
         for step in self.steps(dose) {
             let id = next_id(scenario, self.word());
-            let entry = |when, action| PlannedEntry { must_fire, ..PlannedEntry::new(id, when, action) };
+            let entry = |when, action| Entry { must_fire, ..Entry::new(id, when, action) };
             let entries = match step {
                 Step::Once(action) => vec![entry(trigger.when(), action)],
                 Step::For(action, length) => entry(trigger.when(), action).lasting(length),
                 Step::End(action, delay) => {
-                    let when = trigger.filter.clone().delayed_trigger(trigger.nth, delay);
+                    let when =
+                        When::OnRequest { request: trigger.filter.clone(), nth: trigger.nth, after: delay };
                     // The program may pass before the fault ends.
-                    vec![PlannedEntry { must_fire: false, ..entry(when, action) }]
+                    vec![Entry { must_fire: false, ..entry(when, action) }]
                 }
                 Step::Rollout(rollout) => {
                     let members = scenario.cluster.members();
                     let nodes = members.iter().map(|member| member.name.clone()).collect();
-                    entry(trigger.when(), Action::Check(Vec::new())).rolling_out(&rollout, nodes, &members)
+                    rollout.steps(&entry(trigger.when(), Action::Check(Vec::new())), nodes, &members)
                 }
             };
-            for entry in entries {
-                scenario.push_planned(entry);
-            }
+            scenario.timeline.extend(entries);
         }
     }
 
     fn steps(self, dose: &Dose) -> Vec<Step> {
-        let once = |extension: Extension| Step::Once(extension.into());
-        let failover = |option| once(Extension::Failover { who: Target::It, option });
-        let move_slot = |is_half, stop| once(Extension::MoveSlot { is_set: true, is_half, stop });
+        let failover = |option| Step::Once(Action::Failover { who: Target::It, option });
+        let move_slot = |is_half, stop| Step::Once(Action::MoveSlot { is_set: true, is_half, stop });
         let crash = Action::Crash(Target::It);
         match self {
-            Fault::ReplyLost => vec![once(Extension::LoseReply(true))],
-            Fault::WriteLost => vec![once(Extension::LoseWrite { is_set: true, away: Some(SECOND) })],
-            Fault::Reset | Fault::SubscriberReset => vec![once(Extension::ResetConnection(true))],
+            Fault::ReplyLost => vec![Step::Once(Action::LoseReply(true))],
+            Fault::WriteLost => vec![Step::Once(Action::LoseWrite { is_set: true, away: Some(SECOND) })],
+            Fault::Reset | Fault::SubscriberReset => vec![Step::Once(Action::ResetConnection(true))],
             // Unlike TAKEOVER, FORCE leaves the replica the time to receive the earlier writes.
             Fault::BriefCrash => vec![Step::For(crash, SECOND), failover(FailoverOption::Force)],
             Fault::Restart => {
@@ -110,70 +108,59 @@ impl Fault {
             Fault::SlotMoved => vec![move_slot(false, None)],
             Fault::ReplicaLags => {
                 let length = Some(Span::from_secs(2));
-                vec![once(Extension::LagReplicas { who: Target::It, by: SECOND, length })]
+                vec![Step::Once(Action::LagReplicas { who: Target::It, by: SECOND, length })]
             }
-            Fault::Killed => vec![Step::For(Action::Crash(Target::sender()), SECOND)],
-            Fault::PausedAfter | Fault::PausedBefore => vec![pause(Target::sender(), dose.length)],
+            Fault::Killed => vec![Step::For(Action::Crash(Target::Sender), SECOND)],
+            Fault::PausedAfter | Fault::PausedBefore => vec![pause(Target::Sender, dose.length)],
             Fault::MessageMissed => vec![Step::Once(session(Target::All, &[DROP_SUBSCRIBERS]))],
             Fault::MemoryFull => full_memory(dose),
             Fault::ReplicaLoading => loading_replica(dose),
-            Fault::NewAddresses => vec![pause(Target::sender(), dose.length), move_all_nodes()],
+            Fault::NewAddresses => vec![pause(Target::Sender, dose.length), move_all_nodes()],
         }
     }
 
     /// The faults that a timeline consists of, each with the entry that starts it.
-    pub(crate) fn all_in(plan: &Plan) -> Vec<(Fault, &PlannedEntry)> {
-        let triggered = plan.iter().filter(|entry| entry.request.is_some());
+    pub(crate) fn all_in(plan: &Plan) -> Vec<(Fault, &Entry)> {
+        let triggered = plan.iter().filter(|entry| entry.when.request().is_some());
         triggered.filter_map(|entry| Some((Fault::started_by(entry, plan)?, entry))).collect()
     }
 
     /// `None` for an entry that only supports another one, or that no search writes.
-    fn started_by(entry: &PlannedEntry, plan: &Plan) -> Option<Fault> {
-        let (filter, _) = entry.request.as_ref()?;
-        let is_after = filter.moment_for(entry.kind) == RequestMoment::After;
-        let action = match &entry.action {
-            PlannedAction::Extension(extension) => return Fault::of_extension(extension, is_after),
-            PlannedAction::Basic(action) => action,
-        };
-        match action {
+    fn started_by(entry: &Entry, plan: &Plan) -> Option<Fault> {
+        let (filter, _) = entry.when.request()?;
+        let is_after = filter.moment_for(entry.kind()) == RequestMoment::After;
+        match &entry.action {
             Action::Crash(Target::It) if plan.iter().any(is_forced_failover) => Some(Fault::BriefCrash),
-            Action::Crash(Target::It) if plan.iter().any(|it| it.kind == ActionKind::Restart) => {
+            Action::Crash(Target::It) if plan.iter().any(|it| it.kind() == ActionKind::Restart) => {
                 Some(Fault::Crash)
             }
             Action::Crash(Target::It) => Some(Fault::CrashForGood),
-            Action::Crash(Target::Terminal(_)) => Some(Fault::Killed),
+            Action::Crash(Target::Terminal(_) | Target::Sender) => Some(Fault::Killed),
             Action::Stop { who: Target::It, .. } => Some(Fault::Restart),
             Action::PowerOff(Target::It) => Some(Fault::Silence),
             Action::Pause { who: Target::It, .. } => Some(Fault::Freeze),
-            Action::Pause { who: Target::Terminal(_), .. } => Some(Fault::of_pause(plan, is_after)),
-            _ => None,
-        }
-    }
-
-    fn of_extension(extension: &Extension, is_after: bool) -> Option<Fault> {
-        match extension {
-            Extension::LoseReply(_) => Some(Fault::ReplyLost),
-            Extension::LoseWrite { .. } => Some(Fault::WriteLost),
-            Extension::ResetConnection(_) if is_after => Some(Fault::SubscriberReset),
-            Extension::ResetConnection(_) => Some(Fault::Reset),
-            Extension::MoveSlot { is_half: true, .. } => Some(Fault::SlotHalfMoved),
-            Extension::MoveSlot { .. } => Some(Fault::SlotMoved),
-            Extension::Failover { option: FailoverOption::Manual, .. } => Some(Fault::Failover),
-            Extension::LagReplicas { .. } => Some(Fault::ReplicaLags),
-            Extension::Session(session) if session.lines == [FILL_MEMORY] => Some(Fault::MemoryFull),
-            Extension::Session(session) if session.lines == [DROP_SUBSCRIBERS] => Some(Fault::MessageMissed),
+            Action::Pause { who: Target::Terminal(_) | Target::Sender, .. } => {
+                Some(Fault::of_pause(plan, is_after))
+            }
+            Action::LoseReply(_) => Some(Fault::ReplyLost),
+            Action::LoseWrite { .. } => Some(Fault::WriteLost),
+            Action::ResetConnection(_) if is_after => Some(Fault::SubscriberReset),
+            Action::ResetConnection(_) => Some(Fault::Reset),
+            Action::MoveSlot { is_half: true, .. } => Some(Fault::SlotHalfMoved),
+            Action::MoveSlot { .. } => Some(Fault::SlotMoved),
+            Action::Failover { option: FailoverOption::Manual, .. } => Some(Fault::Failover),
+            Action::LagReplicas { .. } => Some(Fault::ReplicaLags),
+            Action::Session(session) if session.lines == [FILL_MEMORY] => Some(Fault::MemoryFull),
+            Action::Session(session) if session.lines == [DROP_SUBSCRIBERS] => Some(Fault::MessageMissed),
             _ => None,
         }
     }
 
     /// Two faults pause the application only so that they are in place before its request leaves.
     fn of_pause(plan: &Plan, is_after: bool) -> Fault {
-        let moves_node =
-            |it: &PlannedEntry| matches!(it.basic(), Some(Action::Restart { address: Address::New, .. }));
-        let drops_replicas = |it: &PlannedEntry| match &it.action {
-            PlannedAction::Extension(Extension::Session(session)) => {
-                session.lines.iter().any(|line| line == DROP_REPLICAS)
-            }
+        let moves_node = |it: &Entry| matches!(it.action, Action::Restart { address: Address::New, .. });
+        let drops_replicas = |it: &Entry| match &it.action {
+            Action::Session(session) => session.lines.iter().any(|line| line == DROP_REPLICAS),
             _ => false,
         };
         if plan.iter().any(moves_node) {
@@ -193,8 +180,8 @@ pub(crate) fn next_id(scenario: &Scenario, word: &str) -> String {
     format!("{word}-{}", scenario.timeline.len())
 }
 
-fn is_forced_failover(entry: &PlannedEntry) -> bool {
-    let PlannedAction::Extension(Extension::Failover { option, .. }) = &entry.action else { return false };
+fn is_forced_failover(entry: &Entry) -> bool {
+    let Action::Failover { option, .. } = &entry.action else { return false };
     *option != FailoverOption::Manual
 }
 
@@ -204,7 +191,7 @@ fn pause(who: Target, length: Span) -> Step {
 
 fn session(node: Target, commands: &[&str]) -> Action {
     let lines = commands.iter().map(ToString::to_string).collect();
-    Extension::Session(Session { node, name: "rcsim".to_owned(), lines, is_tracked: true }).into()
+    Action::Session(Session::new(node, "rcsim", lines))
 }
 
 fn full_memory(dose: &Dose) -> Vec<Step> {
@@ -238,7 +225,7 @@ fn loading_replica(dose: &Dose) -> Vec<Step> {
     let overrun = format!("EVAL \"{OVERRUN_BACKLOG}\" 1 {}", dose.spare_key);
     let master = Target::MasterOfNode(Box::new(Target::It));
     vec![
-        pause(Target::sender(), Span::from_millis(300)),
+        pause(Target::Sender, Span::from_millis(300)),
         Step::Once(session(Target::It, &[&slow_load])),
         Step::Once(session(master, &[PREPARE_FULL_SYNC, DROP_REPLICAS, &overrun])),
     ]

@@ -4,7 +4,7 @@
 
 use rcsim_protocol::conversation::may_block;
 use rcsim_report::rounded;
-use rcsim_scenario::{Action, Distribution, LONGEST_DELAY, PlannedEntry, RequestMoment, Span, Target};
+use rcsim_scenario::{Action, Distribution, Entry, LONGEST_DELAY, RequestMoment, Span, Target};
 
 use super::Control;
 use super::attempts::{PROMPT_NS, earlier_attempts, is_unanswered};
@@ -84,9 +84,9 @@ fn duration_ns(call: &Call<'_>, record: &Record<'_>) -> u64 {
 }
 
 fn run_with_pause(record: &Record<'_>, hit: &Call<'_>, control: Control<'_>) -> Option<Ending> {
-    let pause = Action::Pause { who: Target::sender(), length: Some(Span::from_secs(1)) };
+    let pause = Action::Pause { who: Target::Sender, length: Some(Span::from_secs(1)) };
     let mut scenario = record.scenario_without_faults();
-    scenario.push_planned(record.control_entry(&scenario, hit, RequestMoment::After, pause)?);
+    scenario.timeline.push(record.control_entry(&scenario, hit, RequestMoment::After, pause)?);
     Some(control(&scenario)?.ending)
 }
 
@@ -101,7 +101,7 @@ fn run_with_delay(
         return None;
     }
     let slow_link = Action::Network {
-        between: (Target::sender(), Target::All),
+        between: (Target::Sender, Target::All),
         latency: Some(Distribution::Constant(delay)),
         loss: None,
         drop: Vec::new(),
@@ -113,6 +113,6 @@ fn run_with_delay(
     };
     let mut scenario = record.scenario_without_faults();
     let entry = record.control_entry(&scenario, hit, RequestMoment::Before, slow_link)?;
-    scenario.push_planned(PlannedEntry { must_fire: false, ..entry });
+    scenario.timeline.push(Entry { must_fire: false, ..entry });
     Some(control(&scenario)?.ending)
 }

@@ -5,7 +5,7 @@ use std::cell::OnceCell;
 use rcsim_observe::impact::Impact;
 use rcsim_observe::{Application, LoggedRequest, Summary};
 use rcsim_report::secrets::Secrets;
-use rcsim_scenario::{Action, ActionKind, Plan, PlannedEntry, RequestMoment, Scenario};
+use rcsim_scenario::{Action, ActionKind, Entry, Plan, RequestMoment, Scenario};
 
 use super::Baseline;
 use super::attempts::{Attempts, Setback};
@@ -169,23 +169,23 @@ impl<'a> Record<'a> {
         call: &Call<'_>,
         moment: RequestMoment,
         action: Action,
-    ) -> Option<PlannedEntry> {
+    ) -> Option<Entry> {
         let mut trigger = call.trigger(moment)?;
         if self.attempts.applications.len() > 1 {
             trigger.filter.host = Some(call.sender.name.clone());
         }
-        Some(PlannedEntry::new(next_id(scenario, "control"), trigger.when(), action))
+        Some(Entry::new(next_id(scenario, "control"), trigger.when(), action))
     }
 }
 
-fn start_ns(entry: &PlannedEntry, summary: &Summary) -> Option<u64> {
+fn start_ns(entry: &Entry, summary: &Summary) -> Option<u64> {
     summary.faults.iter().find(|it| it.id == entry.id)?.started_ns.last().copied()
 }
 
 fn healthy_ns(run: &Observed, plan: &Plan, faults: &[Fault]) -> Option<u64> {
-    let entries = plan.iter().filter(|entry| entry.kind != ActionKind::Exec);
+    let entries = plan.iter().filter(|entry| entry.kind() != ActionKind::Exec);
     let ends = entries.filter_map(|entry| {
-        Some(start_ns(entry, &run.summary)? + entry.length.map_or(0, |length| length.as_nanos()))
+        Some(start_ns(entry, &run.summary)? + entry.action.length().map_or(0, |length| length.as_nanos()))
     });
     let faults_end_ns = ends.max().unwrap_or(0);
     let impact = Impact::of(&run.summary);

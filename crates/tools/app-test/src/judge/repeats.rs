@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use rcsim_observe::LoggedRequest;
 use rcsim_protocol::Reply;
-use rcsim_scenario::{ActionKind, Extension, RequestMoment};
+use rcsim_scenario::{Action, ActionKind, RequestMoment};
 
 use super::Control;
 use super::facts::Evidence;
@@ -114,8 +114,8 @@ impl<'r, 'a> Repeats<'r, 'a> {
         let call = record.attempts.recent().find(|call| std::ptr::eq(call.request, *first))?;
         let mut scenario = record.run.scenario.clone();
         scenario.timeline.retain(|entry| entry.action.kind() != ActionKind::LoseReply);
-        let reset = Extension::ResetConnection(true).into();
-        scenario.push_planned(record.control_entry(&scenario, call, RequestMoment::Before, reset)?);
+        let reset = Action::ResetConnection(true);
+        scenario.timeline.push(record.control_entry(&scenario, call, RequestMoment::Before, reset)?);
         control(&scenario)
     }
 }

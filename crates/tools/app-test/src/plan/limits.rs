@@ -76,7 +76,7 @@ impl<'a> Limits<'a> {
             }
             // A real server answers LOADING only between large parts of a snapshot, and blocks for a small one.
             Fault::ReplicaLoading if backend == Backend::Binaries => Some("on a server binary"),
-            Fault::ReplicaLoading if self.base.data().is_some() => Some("with data of real size"),
+            Fault::ReplicaLoading if self.base.data.is_some() => Some("with data of real size"),
             Fault::NewAddresses if self.has_fixed_addresses() => Some("for nodes at fixed ones"),
             Fault::NewAddresses if self.lacks_replica() => Some("for a master without a replica"),
             _ => None,

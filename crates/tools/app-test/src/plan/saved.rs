@@ -18,9 +18,9 @@ impl SavedFinding {
     pub fn of(scenario: &Scenario) -> Option<SavedFinding> {
         let plan = Plan::of(scenario);
         let mut is_injected = Vec::<bool>::new();
-        for entry in plan.iter() {
-            let follows_one = entry.predecessors.iter().any(|(_, at)| is_injected.get(*at) == Some(&true));
-            is_injected.push(entry.request.is_some() || follows_one);
+        for (entry, predecessors) in plan.iter().zip(plan.predecessors_from(0)) {
+            let follows_one = predecessors.iter().any(|(_, at)| is_injected.get(*at) == Some(&true));
+            is_injected.push(entry.when.request().is_some() || follows_one);
         }
         let mut without_faults = scenario.clone();
         let mut flags = is_injected.into_iter();
@@ -42,7 +42,7 @@ impl SavedFinding {
         let mut faults = Vec::new();
         for (fault, entry) in Fault::all_in(&Plan::of(&self.scenario)) {
             faults.push((fault, search.outline.kinds.len()));
-            search.outline.kinds.extend(entry.request.iter().map(|(filter, _)| filter.to_string()));
+            search.outline.kinds.extend(entry.when.request().map(|(filter, _)| filter.to_string()));
         }
         search.outline.injections.push(faults);
         search.outline.is_repeat = true;

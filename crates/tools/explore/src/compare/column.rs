@@ -119,7 +119,7 @@ pub(super) struct Problem {
 
 impl Column<'_> {
     pub(super) fn has_bulk(&self) -> bool {
-        self.variant.scenario.data().is_some()
+        self.variant.scenario.data.is_some()
     }
 
     /// A clause for each kind of warning in its runs.

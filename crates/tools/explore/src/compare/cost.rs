@@ -206,7 +206,7 @@ impl FaultCost {
         let is_stall = stall_ns(fault, run, plan).is_some();
         let was_healed =
             healed_outage_ns(impact).is_some_and(|ns| (fault.from_ns..=fault.until_ns).contains(&ns));
-        let is_random = plan.origin_of(&ledger.id).is_drawn();
+        let is_random = plan.entry(&ledger.id).is_some_and(|entry| entry.origin.is_drawn());
         let targets =
             if ledger.targets.len() > MOST_TARGETS { String::new() } else { ledger.targets.join(", ") };
         FaultCost {

@@ -192,11 +192,8 @@ fn name_of(scenario: &Scenario, place: Place) -> String {
 pub(super) fn with_changes(scenario: &Scenario, changes: &[RunChange]) -> Scenario {
     let mut changed = scenario.clone();
     let actions = changes.iter().flat_map(|change| change.entries(scenario));
-    changed.timeline.extend(actions.enumerate().map(|(index, (at_ns, action))| Entry {
-        id: format!("order-{}", index + 1),
-        when: When::At(Span::from_nanos(at_ns)),
-        action,
-        must_fire: false,
+    changed.timeline.extend(actions.enumerate().map(|(index, (at_ns, action))| {
+        Entry::new(format!("order-{}", index + 1), When::At(Span::from_nanos(at_ns)), action).optional()
     }));
     changed
 }

@@ -115,21 +115,23 @@ fn random_delays(seed: u64) -> Vec<Entry> {
         for kind in ["auth-req", "auth-ack"] {
             let most = [2, 20, 400, 1000][random.below(4) as usize];
             let latency = Span::from_millis(u64::from(1 + random.below(most)));
-            entries.push(Entry {
-                id: format!("{kind}-{from}-{to}"),
-                when: When::At(Span::from_secs(2)),
-                action: Action::Messages {
-                    between: (Target::Node(format!("n{from}")), Target::Node(format!("n{to}"))),
-                    only: vec![Traffic::from_word(kind).expect("a kind")],
-                    count: None,
-                    latency: Some(Distribution::Constant(latency)),
-                    loss: None,
-                    drop: Vec::new(),
-                    one_way: true,
-                    length: None,
-                },
-                must_fire: false,
-            });
+            entries.push(
+                Entry::new(
+                    format!("{kind}-{from}-{to}"),
+                    When::At(Span::from_secs(2)),
+                    Action::Messages {
+                        between: (Target::Node(format!("n{from}")), Target::Node(format!("n{to}"))),
+                        only: vec![Traffic::from_word(kind).expect("a kind")],
+                        count: None,
+                        latency: Some(Distribution::Constant(latency)),
+                        loss: None,
+                        drop: Vec::new(),
+                        one_way: true,
+                        length: None,
+                    },
+                )
+                .optional(),
+            );
         }
     }
     entries

@@ -28,8 +28,7 @@ impl Cut {
             let is_end =
                 matches!(entry.action.kind(), ActionKind::Restart | ActionKind::Resume | ActionKind::Heal)
                     && kept.last().is_some_and(|last| last + 1 == index);
-            let is_wanted =
-                is_end || !plan.origin_of(&entry.id).is_drawn() || start_ns.is_some_and(|ns| ns <= at_ns);
+            let is_wanted = is_end || !entry.origin.is_drawn() || start_ns.is_some_and(|ns| ns <= at_ns);
             if is_wanted && !dropped.iter().any(|id| entry.follows(id)) {
                 kept.push(index);
                 last_ns = last_ns.max(start_ns.unwrap_or(0));
@@ -64,9 +63,8 @@ mod tests {
             { "at": "900ms", "pause": "n1", "for": "1ms" },
             { "at": "100ms", "crash": "n2", "for": "200ms" }, { "at": "500ms", "crash": "n2", "for": "1ms" }] }"#;
         let mut plan = rcsim_scenario::parse(text, "x", &rcsim_runner::vocabulary()).expect("it is valid");
-        for entry in plan.timeline.split_off(1) {
-            let origin = rcsim_scenario::Origin::Nemesis;
-            plan.push_planned(rcsim_scenario::PlannedEntry { origin, ..entry.into() });
+        for entry in &mut plan.timeline[1..] {
+            entry.origin = rcsim_scenario::Origin::Nemesis;
         }
         let run = rcsim_runner::run(&plan, &rcsim_runner::Options::seeded(1));
         let cut = |ms: u64| Cut::of(&plan, [&run; 2], ms * 1_000_000);

@@ -251,8 +251,8 @@ impl fmt::Display for Mark {
 
 /// An ID without the position of a drawn entry, which differs from plan to plan: `nemesis-move-slot`.
 pub(super) fn id_across_plans(id: &str, plan: &Scenario) -> String {
-    let entry = rcsim_runner::entry_of_check(plan, id).map_or(id, |entry| &entry.id);
-    if plan.origin_of(entry).is_drawn() { without_numbers(id) } else { id.to_owned() }
+    let entry = rcsim_runner::entry_of_check(plan, id).or_else(|| plan.entry(id));
+    if entry.is_some_and(|entry| entry.origin.is_drawn()) { without_numbers(id) } else { id.to_owned() }
 }
 
 fn without_numbers(id: &str) -> String {

@@ -12,7 +12,7 @@ use super::mark::{Mark, id_across_plans};
 use super::setbacks::{self, Setback};
 use crate::compare::RunFigures;
 use crate::outcome::{RunConclusion, SeedResult};
-use crate::shrink::{has_only_drawn_entries, is_drawn_expectation};
+use crate::shrink::is_drawn_expectation;
 use crate::stored::OrDefault;
 
 /// An outage counts as longer if it exceeds one and a half times the other build's by this, in µs. Election delays
@@ -46,7 +46,7 @@ impl Shown {
         let unjudged = figures.unjudged.iter().map(|id| Mark::Unjudged(id_across_plans(id, plan)));
         let of_reply = |it: &JudgedFinding| Some((Mark::of_reply(it.facts.entry.as_ref()?), it.text.clone()));
         let replies =
-            run.judged_findings().iter().filter_map(of_reply).filter(|_| !has_only_drawn_entries(plan));
+            run.judged_findings().iter().filter_map(of_reply).filter(|_| !plan.has_only_drawn_entries());
         let unobserved = report.unjudged_invariants.iter().chain(&report.unjudged_expectations);
         let reasons = unobserved.map(|it| (id_across_plans(&it.id, plan), it.reason.clone()));
         Shown {

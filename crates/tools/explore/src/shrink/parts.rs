@@ -2,8 +2,8 @@
 
 use rcsim_protocol::{Rule, RuleSet};
 use rcsim_scenario::{
-    Action, AuditDemand, Awaited, ClientSpec, Cluster, ConfigFile, DiskSpec, Entry, Extension, NetworkSpec,
-    NodeOverride, ProcessSpec, Profile, Rate, Scenario, Span, When, Wire, followed_id,
+    Action, AuditDemand, Awaited, ClientSpec, Cluster, ConfigFile, DiskSpec, Entry, NetworkSpec,
+    NodeOverride, ProcessSpec, Profile, Rate, Scenario, Span, When, Wire,
 };
 
 use super::shrink_state::ShrinkState;
@@ -42,9 +42,15 @@ pub(super) fn session_commands(bench: &mut ShrinkState<'_>) {
         for position in (0..count(bench.scenario())).rev() {
             // Without its last command, the entry would close the connection.
             if count(bench.scenario()) > 1 {
-                bench.try_out(|scenario| scenario.timeline[index].action.remove_session_command(position));
+                bench.try_out(|scenario| remove_session_command(&mut scenario.timeline[index], position));
             }
         }
+    }
+}
+
+fn remove_session_command(entry: &mut Entry, position: usize) {
+    if let Action::Session(session) = &mut entry.action {
+        session.lines.remove(position);
     }
 }
 
@@ -76,10 +82,8 @@ pub(super) fn expected_results(bench: &mut ShrinkState<'_>) {
 }
 
 fn expect_nothing(entry: &mut Entry) {
-    if let Ok(Extension::Audit { demand, .. }) = entry.action.extension_mut() {
-        *demand = AuditDemand::Nothing;
-    }
     match &mut entry.action {
+        Action::Audit { demand, .. } => *demand = AuditDemand::Nothing,
         Action::Command { reply, .. } => *reply = None,
         Action::Cli { exit, prints, .. } | Action::Script { exit, prints, .. } => {
             (*exit, *prints) = (None, Vec::new())
@@ -93,7 +97,7 @@ fn expect_nothing(entry: &mut Entry) {
 /// entries too: a subscriber starts before its message is published.
 pub(super) fn last_drills(bench: &mut ShrinkState<'_>) {
     let plan = bench.scenario();
-    let origin = |index: usize| plan.origin_of(&plan.timeline[index].id);
+    let origin = |index: usize| &plan.timeline[index].origin;
     let begins_a_part = |index: &usize| origin(index - 1) != origin(*index);
     let starts = Vec::from_iter((1..plan.timeline.len()).filter(begins_a_part));
     let _ = starts.into_iter().any(|kept| bench.try_out(|scenario| scenario.timeline.truncate(kept)));
@@ -107,7 +111,7 @@ fn remove_followed(scenario: &mut Scenario, index: usize) {
     };
     for entry in scenario.timeline.iter_mut().filter(|entry| entry.follows(&id)) {
         let When::Following { since, awaits, after, .. } = &mut entry.when else { continue };
-        since.retain(|other| followed_id(other) != id);
+        since.retain(|other| other.id != id);
         since.extend(earlier.iter().filter(|other| !since.contains(other)).cloned().collect::<Vec<_>>());
         if since.is_empty() && *awaits == Awaited::Nothing {
             entry.when = When::At(*after);

@@ -1,13 +1,13 @@
 //! Tests of shrinking, with simple conditions and with a real finding.
 
-use rcsim_scenario::{Action, Awaited, ClientSpec, Entry, Extension, Session, Target, When};
+use rcsim_scenario::{Action, Awaited, ClientSpec, Entry, Predecessor, Session, Target, When};
 
 use super::*;
 use crate::signature::Cause;
 
 fn crash(number: usize, node: &str, ms: u64) -> Entry {
     let action = Action::Crash(Target::Node(node.to_owned()));
-    Entry { id: format!("boom-{number}"), when: When::At(Span::from_millis(ms)), must_fire: false, action }
+    Entry::new(format!("boom-{number}"), When::At(Span::from_millis(ms)), action).optional()
 }
 
 fn large() -> Scenario {
@@ -56,7 +56,7 @@ fn entries_that_follow_others_stay_when_those_go() {
     let mut scenario = large();
     for number in 1..20 {
         scenario.timeline[number].when = When::Following {
-            since: vec![format!("boom-{}", number - 1)],
+            since: vec![Predecessor::start_of(format!("boom-{}", number - 1))],
             awaits: Awaited::Nothing,
             within: None,
             after: Span::from_secs(1),
@@ -164,11 +164,11 @@ fn two_commands_of_long_sessions_are_found_in_few_runs() {
         let lines = (0..6).map(|line| format!("ECHO {number}-{line}")).collect();
         let action = match number % 2 {
             0 => Session::untracked_command(node, &name, lines),
-            _ => Extension::Session(Session { node, name, lines, is_tracked: true }).into(),
+            _ => Action::Session(Session::new(node, &name, lines)),
         };
         let entry = Entry { action, ..crash(number, "n1", 1000) };
         let origin = rcsim_scenario::Origin::Nemesis;
-        scenario.push_planned(rcsim_scenario::PlannedEntry { origin, ..entry.into() });
+        scenario.timeline.push(rcsim_scenario::Entry { origin, ..entry });
     }
     let holds =
         |scenario: &Scenario| ["ECHO 7-2", "ECHO 50-4"].iter().all(|it| scenario.to_json().contains(it));

@@ -62,7 +62,10 @@ fn begin(entry: &Entry) -> Span {
     match &entry.when {
         When::At(at) => *at,
         When::Every { from, .. } => *from,
-        When::On { after, .. } | When::OnEvent { after, .. } | When::Following { after, .. } => *after,
+        When::On { after, .. }
+        | When::OnEvent { after, .. }
+        | When::OnRequest { after, .. }
+        | When::Following { after, .. } => *after,
     }
 }
 
@@ -81,7 +84,7 @@ fn move_to(scenario: &mut Scenario, first: Span) {
                 earlier(from);
                 to.iter_mut().for_each(earlier);
             }
-            When::On { .. } | When::OnEvent { .. } | When::Following { .. } => {}
+            When::On { .. } | When::OnEvent { .. } | When::OnRequest { .. } | When::Following { .. } => {}
         }
     }
     earlier(&mut scenario.until);
@@ -92,7 +95,7 @@ fn spans(entry: &mut Entry) -> Vec<&mut Span> {
     let mut spans: Vec<&mut Span> = match &mut entry.when {
         When::At(at) => vec![at],
         When::Every { every, from, to, .. } => [every, from].into_iter().chain(to).collect(),
-        When::On { after, .. } | When::OnEvent { after, .. } => vec![after],
+        When::On { after, .. } | When::OnEvent { after, .. } | When::OnRequest { after, .. } => vec![after],
         When::Following { within, after, .. } => within.iter_mut().chain([after]).collect(),
     };
     match &mut entry.action {

@@ -396,10 +396,9 @@ impl<'p> Aliases<'p> {
 
 /// A script on a terminal of the same name.
 fn entry(id: &str, script: Script) -> Entry {
-    Entry {
-        id: id.to_owned(),
-        when: When::At(Span::from_secs(SCRIPTS_BEGIN_S)),
-        action: Action::Script { terminal: id.to_owned(), script, exit: None, prints: Vec::new() },
-        must_fire: true,
-    }
+    Entry::new(
+        id.to_owned(),
+        When::At(Span::from_secs(SCRIPTS_BEGIN_S)),
+        Action::Script { terminal: id.to_owned(), script, exit: None, prints: Vec::new() },
+    )
 }

@@ -1,7 +1,7 @@
 //! The experiment `valkey.cluster-election-durability`: a primary dies at the moment it votes, starts again, and is asked for
 //! another vote.
 
-use rcsim_scenario::{Action, Address, Awaited, DiskContents, EventFilter, Span, Target, When};
+use rcsim_scenario::{Action, Address, Awaited, DiskContents, EventFilter, Predecessor, Span, Target, When};
 
 use super::FuzzerImport;
 use super::deployment::{Deployment, nodes};
@@ -64,7 +64,7 @@ pub(super) fn timeline(
     begin("first-election", plan.next(Span::ZERO), first, shard, deployment, &mut plan);
     let event = EventFilter { name: "vote-granted".to_owned(), node: None, about: None, reason: None };
     let vote = When::Following {
-        since: vec!["first-election".to_owned()],
+        since: vec![Predecessor::start_of("first-election")],
         awaits: Awaited::Event { event, nth },
         within: Some(FAILOVER_TIMEOUT),
         after: Span::ZERO,

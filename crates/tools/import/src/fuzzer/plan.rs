@@ -1,6 +1,6 @@
 //! A timeline whose steps follow each other: each begins when the one before is over, however long that takes.
 
-use rcsim_scenario::{Action, Awaited, Entry, Expectation, Span, State, Target, When};
+use rcsim_scenario::{Action, Awaited, Entry, Expectation, Predecessor, Span, State, Target, When};
 
 /// The first step begins then, so that clients have written something.
 const QUIET: Span = Span::from_secs(5);
@@ -56,7 +56,7 @@ impl Plan {
             ([], _) => When::At(QUIET.saturating_add(after)),
             (last, false) => since(last, after),
             (last, true) => When::Following {
-                since: last.to_vec(),
+                since: starts_of(last),
                 awaits: Awaited::States { states: SOUND.to_vec(), node: None },
                 within: None,
                 after,
@@ -66,7 +66,7 @@ impl Plan {
 
     /// Adds an entry, which may turn out to have no effect if `is_open`.
     pub(super) fn add(&mut self, id: &str, when: When, action: Action, is_open: bool) {
-        self.entries.push(Entry { id: id.to_owned(), when, action, must_fire: !is_open });
+        self.entries.push(Entry { must_fire: !is_open, ..Entry::new(id.to_owned(), when, action) });
     }
 
     /// Ends a step: the next one follows these entries. `usual` is how long it usually takes, `patience` how much longer it
@@ -84,7 +84,7 @@ impl Plan {
         let begin = format!("{id}-begins");
         self.add(&begin, since(&self.last, times.wait), Action::Check(Vec::new()), false);
         let when = When::Following {
-            since: vec![begin],
+            since: vec![Predecessor::start_of(begin)],
             awaits: Awaited::States { states: SOUND.to_vec(), node: None },
             within: Some(times.timeout),
             after: Span::ZERO,
@@ -106,13 +106,13 @@ impl Plan {
 
 /// This long after these entries have acted.
 pub(super) fn since(entries: &[String], after: Span) -> When {
-    When::Following { since: entries.to_vec(), awaits: Awaited::Nothing, within: None, after }
+    When::Following { since: starts_of(entries), awaits: Awaited::Nothing, within: None, after }
 }
 
 /// When these nodes are linked to their master again.
 pub(super) fn linked(nodes: Target, entries: &[String], within: Span, after: Span) -> When {
     let awaits = Awaited::States { states: vec![State::ReplicasAttached], node: Some(nodes) };
-    When::Following { since: entries.to_vec(), awaits, within: Some(within), after }
+    When::Following { since: starts_of(entries), awaits, within: Some(within), after }
 }
 
 /// When an event has happened at these nodes.
@@ -120,5 +120,9 @@ pub(super) fn seen(event: &str, node: Target, entry: &str, within: Span, after: 
     let event =
         rcsim_scenario::EventFilter { name: event.to_owned(), node: Some(node), about: None, reason: None };
     let awaits = Awaited::Event { event, nth: 1 };
-    When::Following { since: vec![entry.to_owned()], awaits, within: Some(within), after }
+    When::Following { since: vec![Predecessor::start_of(entry)], awaits, within: Some(within), after }
+}
+
+fn starts_of(entries: &[String]) -> Vec<Predecessor> {
+    entries.iter().map(Predecessor::start_of).collect()
 }

@@ -2,7 +2,7 @@
 //! them, and the old primary restarts.
 
 use rcsim_protocol::Version;
-use rcsim_scenario::{Action, Address, Count, DiskContents, Expectation, Span, Target, TreeNode, code};
+use rcsim_scenario::{Action, Address, DiskContents, Expectation, LostWrites, Span, Target, TreeNode, code};
 
 use super::deployment::Deployment;
 use super::experiment::{ExperimentPlan, FAILOVER_TIMEOUT, validation};
@@ -68,7 +68,7 @@ pub(super) fn timeline(
         restart(&shard[0], version, &mut plan);
     }
     plan.validate("validation", validation, Vec::new());
-    let none = Expectation::LostAcknowledgedWrites { count: Count::NONE, because: None };
+    let none = Expectation::LostAcknowledgedWrites(LostWrites::NONE);
     Some(ExperimentPlan { plan, expect: vec![none] })
 }
 

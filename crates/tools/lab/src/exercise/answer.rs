@@ -92,7 +92,7 @@ impl Answer {
     /// The answer as the page's plan. If its copy is a built-in exercise with allowed changes, those become the
     /// learner's. `None` for any other plain scenario.
     pub(crate) fn to_plan(&self, seed: Option<u64>) -> Option<Value> {
-        self.copy.exercise()?;
+        self.copy.exercise.as_ref()?;
         let known = BUILT_IN.iter().filter_map(|(name, text)| Some((*name, scenario(text).ok()?)));
         let mut alike = known.filter(|(_, exercise)| self.has_task_of(exercise));
         Some(match alike.find_map(|(name, exercise)| Some((name, self.edits_to(&exercise)?, exercise))) {
@@ -140,7 +140,7 @@ impl Answer {
     /// The differences of the copy, if it has some and all could be a learner's.
     fn edits_to(&self, exercise: &Scenario) -> Option<Changes> {
         let edits = Changes::between(exercise, &self.copy).ok()?;
-        let rules = exercise.exercise()?;
+        let rules = exercise.exercise.as_ref()?;
         let are_edits = self.built_in.is_none() && edits != Changes::default();
         (are_edits && edits.clone().checked(exercise, rules).is_ok()).then_some(edits)
     }
@@ -148,7 +148,7 @@ impl Answer {
     /// Tells an answer from a lecturer's variant. The exercise may have gained a goal since it was copied.
     fn has_task_of(&self, exercise: &Scenario) -> bool {
         let [own, other] = [&self.copy, exercise]
-            .map(|it| it.exercise().map(|it| (&it.settings, &it.actions, it.most_actions)));
+            .map(|it| it.exercise.as_ref().map(|it| (&it.settings, &it.actions, it.most_actions)));
         self.copy.name == exercise.name
             && own == other
             && self.copy.expect.iter().all(|it| exercise.expect.contains(it))

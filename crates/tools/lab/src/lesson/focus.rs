@@ -4,7 +4,7 @@
 //! Faults and changes of role are the plot of every lesson, so each step has them.
 
 use rcsim_observe::{ActionKind, Aspect, Event, EventKind, Record, Summary};
-use rcsim_scenario::{Action, Aim, LessonStep, Moment, Plan, PlannedEntry, Scenario, Traffic};
+use rcsim_scenario::{Action, Aim, Entry, LessonStep, Moment, Plan, Scenario, Traffic};
 
 use EventKind as K;
 
@@ -67,8 +67,8 @@ pub(super) fn name_lost_replies(scenario: &Scenario, run: &mut Summary) {
     }
 }
 
-fn loses_next_reply(entry: &PlannedEntry) -> bool {
+fn loses_next_reply(entry: &Entry) -> bool {
     let Some(Aim::Messages(aim)) = entry.aim else { return false };
-    let Some(Action::Messages { only, count: Some(1), .. }) = entry.basic() else { return false };
+    let Action::Messages { only, count: Some(1), .. } = &entry.action else { return false };
     aim.resets && aim.skip == 0 && aim.skip_bytes == 0 && only.as_slice() == [Traffic::Reply]
 }

@@ -77,7 +77,12 @@ fn drawn_from(table: &CommandTable, release: Release, seed: u64) -> Scenario {
 }
 
 fn lines(scenario: &Scenario) -> Vec<String> {
-    scenario.timeline.iter().filter_map(|entry| entry.action.session()).flat_map(|it| it.lines).collect()
+    scenario
+        .timeline
+        .iter()
+        .filter_map(|entry| entry.action.session())
+        .flat_map(|it| it.lines.clone())
+        .collect()
 }
 
 #[test]
@@ -159,11 +164,10 @@ fn randomkey_and_pauses_have_a_connection_without_transactions() {
     let commands = ["RANDOMKEY", "CLIENT PAUSE"];
     let mut seen = [false; 2];
     for entry in (1..=40).flat_map(|seed| drawn_for(Release::Redis74, seed).timeline) {
-        let Action::Command { argv, .. } = &entry.action else { continue };
-        let argv = Vec::from_iter(argv.iter().map(ToString::to_string));
-        for line in &argv[1..] {
+        let Some(session) = entry.action.session() else { continue };
+        for line in &session.lines {
             let index = commands.iter().position(|command| *command == line.as_str());
-            assert_eq!(index.is_some(), argv[0] == "session:random-plain", "{argv:?}");
+            assert_eq!(index.is_some(), session.name == "random-plain", "{session:?}");
             if let Some(index) = index {
                 seen[index] = true;
             }

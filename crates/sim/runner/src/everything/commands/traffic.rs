@@ -1,7 +1,7 @@
 //! Adds the bursts of commands to a timeline: throughout the run, right after its other entries, and at events.
 
 use rcsim_scenario::{
-    Action, Argument, Awaited, Entry, Origin, PlannedEntry, ReplyPattern, Scenario, Session, Span, When,
+    Action, Argument, Awaited, Entry, Origin, Predecessor, ReplyPattern, Scenario, Session, Span, When,
 };
 
 use super::arguments::Writer;
@@ -105,7 +105,7 @@ impl<'a, 'd> Traffic<'a, 'd> {
         }
         self.writer.now_ms = end_ms / 2;
         for _ in 0..(4 * others.len()).min(80) {
-            let since = vec![self.writer.dice.pick(&others)];
+            let since = vec![Predecessor::start_of(self.writer.dice.pick(&others))];
             let after = self.delay();
             self.burst(&When::Following { since, awaits: Awaited::Nothing, within: None, after }, None);
         }
@@ -319,8 +319,8 @@ impl<'a, 'd> Traffic<'a, 'd> {
             return;
         }
         let id = format!("{ID_PREFIX}{}-random-commands", self.scenario.timeline.len() + 1);
-        let entry = PlannedEntry::new(id, when, action);
-        self.scenario.push_planned(PlannedEntry { origin: Origin::Nemesis, must_fire: false, ..entry });
+        let entry = Entry::new(id, when, action);
+        self.scenario.timeline.push(Entry { origin: Origin::Nemesis, must_fire: false, ..entry });
     }
 }
 
@@ -338,6 +338,7 @@ fn delay_of(when: &mut When) -> &mut Span {
         | When::Every { from: delay, .. }
         | When::On { after: delay, .. }
         | When::OnEvent { after: delay, .. }
+        | When::OnRequest { after: delay, .. }
         | When::Following { after: delay, .. } => delay,
     }
 }

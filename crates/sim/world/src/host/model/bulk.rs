@@ -78,7 +78,7 @@ impl ModelProcess {
     }
 
     pub(super) fn bulk_duration(&self, task: BulkTask, bulk: Weight, cx: &HostContext<'_>) -> Span {
-        let Some(data) = cx.io.scenario.data() else { return Span::ZERO };
+        let Some(data) = cx.io.scenario.data.as_ref() else { return Span::ZERO };
         let work = Work { bytes: bulk.bytes, keys: bulk.items };
         // Source and target each pay half.
         let commands = times(bulk.keys, data.rates.migrate_per_key.as_nanos() / 2);
@@ -101,11 +101,12 @@ impl ModelProcess {
 
     /// Whether this child exports bulk, and has to wait for room in its socket.
     pub(super) fn is_export_clogged(&self, child: u32, cx: &HostContext<'_>) -> bool {
-        let (conn, end) = match cx.io.scenario.data().and_then(|_| self.node.channel_of_export_child(child)) {
-            Some(SlotChannel::Opened(id)) => (self.sockets.slot_connections.get(&id), End::Opener),
-            Some(SlotChannel::Accepted(client)) => (self.sockets.clients.get(&client), End::Acceptor),
-            None => return false,
-        };
+        let (conn, end) =
+            match cx.io.scenario.data.as_ref().and_then(|_| self.node.channel_of_export_child(child)) {
+                Some(SlotChannel::Opened(id)) => (self.sockets.slot_connections.get(&id), End::Opener),
+                Some(SlotChannel::Accepted(client)) => (self.sockets.clients.get(&client), End::Acceptor),
+                None => return false,
+            };
         conn.is_some_and(|conn| cx.buffered_bytes(self, *conn, end) > SOCKET_ROOM)
     }
 }

@@ -144,8 +144,11 @@ impl ModelProcess {
         // The new number cancels the wakeup that was scheduled for the previous timeout.
         self.block_number += 1;
         // Bulk is written in many small steps, each with its own timeout.
-        let conn =
-            if let Hold::Exchange(wait) = &self.hold { cx.io.scenario.data().and(wait.conn) } else { None };
+        let conn = if let Hold::Exchange(wait) = &self.hold {
+            cx.io.scenario.data.as_ref().and(wait.conn)
+        } else {
+            None
+        };
         let sending = conn.map_or(Span::ZERO, |conn| cx.io.network.sending_time(cx.now(), conn, End::Opener));
         self.schedule_unblock(sending + timeout, cx);
     }

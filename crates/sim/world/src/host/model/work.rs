@@ -44,7 +44,7 @@ impl ModelProcess {
     pub(super) fn snapshot_duration(&self, work: Work, cx: &HostContext<'_>) -> Span {
         let delay = key_delay_ns(self.node.settings().rdb_key_save_delay);
         let per_key = cx.io.scenario.process.save_per_key.as_nanos() + delay;
-        let rate = cx.io.scenario.data().map(|data| data.rates.save);
+        let rate = cx.io.scenario.data.as_ref().map(|data| data.rates.save);
         times(work.keys, per_key) + bytes_duration(work.bytes, rate, SAVE_NS_PER_BYTE)
     }
 
@@ -52,7 +52,7 @@ impl ModelProcess {
     pub(super) fn load_duration(&self, work: Work, old_keys: u64, cx: &HostContext<'_>) -> Span {
         let delay = key_delay_ns(self.node.settings().key_load_delay);
         let per_key = cx.io.scenario.process.load_per_key.as_nanos() + delay;
-        let rate = cx.io.scenario.data().map(|data| data.rates.load);
+        let rate = cx.io.scenario.data.as_ref().map(|data| data.rates.load);
         times(work.keys, per_key)
             + bytes_duration(work.bytes, rate, LOAD_NS_PER_BYTE)
             + times(old_keys, FLUSH_NS_PER_KEY)
@@ -78,8 +78,7 @@ impl ModelProcess {
         let is_script = matches!(work, FinishedWork::Script);
         let is_busy = matches!(self.hold, Hold::Busy);
         // Bulk can block a process nearly all the time, in many short calls.
-        let is_held =
-            cx.io.scenario.data().is_some() && matches!(self.hold, Hold::Blocked(_) | Hold::Disk(_));
+        let is_held = cx.io.scenario.data.is_some() && matches!(self.hold, Hold::Blocked(_) | Hold::Disk(_));
         if (is_busy || is_held) && !is_script {
             // Retries could all fail, because a slow event loop with steady input is never idle.
             return self.unnoticed_work.push(work);
@@ -127,7 +126,7 @@ impl ModelProcess {
     fn poll_replica_socket(&mut self, replica: ConnectionId, cx: &mut HostContext<'_>) {
         let Some(&conn) = self.sockets.clients.get(&replica) else { return };
         let buffered = cx.buffered_bytes(self, conn, End::Acceptor);
-        let interval = if cx.io.scenario.data().is_some() { BULK_RETRY_INTERVAL } else { RETRY_INTERVAL };
+        let interval = if cx.io.scenario.data.is_some() { BULK_RETRY_INTERVAL } else { RETRY_INTERVAL };
         if buffered > SOCKET_ROOM / 2 {
             return cx.wake_after(interval, Wakeup::Work(FinishedWork::Socket(replica)));
         }

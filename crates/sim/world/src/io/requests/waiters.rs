@@ -7,7 +7,7 @@ use rcsim_node::{keys_of, matches_glob, may_change_keys};
 use rcsim_observe::Place;
 use rcsim_protocol::conversation::is_queued;
 use rcsim_protocol::{Command, Reply};
-use rcsim_scenario::{ActionKind, PlannedEntry, RequestFilter, RequestMoment, Span, When};
+use rcsim_scenario::{ActionKind, Entry, RequestFilter, RequestMoment, Span, When};
 
 use super::sender::{Sender, WithQueued};
 
@@ -58,12 +58,20 @@ struct Waiter {
 }
 
 impl Waiters {
-    pub(super) fn add(&mut self, entry: usize, planned: &PlannedEntry) {
-        let (When::OnEvent { after: delay, .. } | When::Following { after: delay, .. }) = planned.when else {
+    pub(super) fn add(&mut self, entry: usize, planned: &Entry) {
+        let (When::OnRequest { after: delay, .. } | When::Following { after: delay, .. }) = planned.when
+        else {
             return;
         };
-        let waiter = |(filter, remaining)| Waiter { entry, action: planned.kind, filter, remaining, delay };
-        self.waiting.extend(planned.request.clone().map(waiter));
+        if let Some((filter, remaining)) = planned.when.request() {
+            self.waiting.push(Waiter {
+                entry,
+                action: planned.kind(),
+                filter: filter.clone(),
+                remaining,
+                delay,
+            });
+        }
     }
 
     pub(super) fn retain(&mut self, keeps_entry: &dyn Fn(usize) -> bool) {

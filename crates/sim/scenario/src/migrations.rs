@@ -1,0 +1,69 @@
+//! Forms that earlier releases have stored or documented. Each is converted while it is read.
+
+use crate::model::{Action, ActionKind, Argument, Entry, Origin, ROLLOUT, Session, Target};
+
+/// Before a name, as the first word of a `command`: the entry writes to the session of that name.
+const SESSION: &str = "session:";
+/// In that spelling, a session whose name begins so is not tracked.
+const UNTRACKED: &str = "random-";
+
+/// Whether no entry may have the word of this action as its id. The actions after `check` came later, so stored files may
+/// use their words.
+pub(crate) fn is_reserved_word(kind: ActionKind) -> bool {
+    kind <= ActionKind::Check
+}
+
+/// The session of a `command` that begins with `session:NAME`.
+pub(crate) fn session_in_command(action: &Action) -> Option<Session> {
+    let Action::Command { node, argv, .. } = action else { return None };
+    let (Argument::Text(first), lines) = argv.split_first()? else { return None };
+    let name = first.strip_prefix(SESSION)?.to_owned();
+    Some(Session {
+        node: node.clone(),
+        is_tracked: !name.starts_with(UNTRACKED),
+        name,
+        lines: lines.iter().map(Argument::to_string).collect(),
+        is_spelled_as_command: true,
+    })
+}
+
+/// The counterpart of [`session_in_command`]. A saved scenario keeps that spelling, because `"of": "command"` counts it.
+pub(crate) fn command_of_session(session: &Session) -> Action {
+    let words = [format!("{SESSION}{}", session.name)].into_iter().chain(session.lines.iter().cloned());
+    Action::Command { node: session.node.clone(), argv: words.map(Argument::Text).collect(), reply: None }
+}
+
+impl Session {
+    /// A session that is not tracked, spelled as a command. Drawn plans have it, so that their seeds keep their reports.
+    pub fn untracked_command(node: Target, name: &str, lines: Vec<String>) -> Action {
+        let name = format!("{UNTRACKED}{name}");
+        Action::Session(Session { node, name, lines, is_tracked: false, is_spelled_as_command: true })
+    }
+}
+
+/// The origins in a plan that was saved before the key `origin` existed. In such a plan *every* entry is optional and has
+/// an id like `nemesis-7-crash`; any other timeline gives `None`.
+pub(crate) fn origins_in_old_plan(timeline: &[Entry]) -> Option<Vec<Origin>> {
+    let mut origins = Vec::new();
+    let mut last = (None, Origin::Nemesis);
+    for entry in timeline {
+        let (number, label) = entry.id.strip_prefix("nemesis-")?.split_once('-')?;
+        let number = number.parse::<u32>().ok()?;
+        if entry.must_fire {
+            return None;
+        }
+        let origin = match label {
+            "random-commands" => Origin::Nemesis,
+            "audit" => Origin::Audit,
+            // The steps that an entry was expanded to have its number.
+            _ if last.0 == Some(number) => last.1,
+            _ if label == ROLLOUT.tag() || ActionKind::from_word(label).is_some_and(is_reserved_word) => {
+                Origin::Nemesis
+            }
+            _ => Origin::Drill(crate::is_name(label).then(|| label.to_owned())?),
+        };
+        origins.push(origin.clone());
+        last = (Some(number), origin);
+    }
+    Some(origins)
+}
