@@ -59,7 +59,7 @@ fn the_library_executes_each_later_action() {
         let mut cluster = rcsim::Simulation::builder().build().expect("the defaults are valid");
         cluster.act(entry.expect("the example is valid").action);
         let ledger = cluster.last_fault().expect("it has acted");
-        assert_eq!((ledger.action_kind(), ledger.started_ns.len()), (Some(kind), 1));
+        assert_eq!((ledger.kind, ledger.executions.len()), (Some(kind), 1));
     }
 }
 
@@ -167,4 +167,35 @@ fn many_dead_nodes_are_dialled_in_bursts_and_found_again() {
     assert_eq!(run.verdict, Verdict::Passed, "{:?}", run.findings);
     let dials = 18 * 18 * 99;
     assert!(run.events - run.messages < dials, "{} events for {} messages", run.events, run.messages);
+}
+
+/// The start and the end of each execution of the first entry, in ms.
+fn periods_ms(run: &Summary) -> Vec<(u64, Option<u64>)> {
+    let ms = |ns: u64| ns / 1_000_000;
+    run.faults[0].executions.iter().map(|it| (ms(it.start_ns), it.end_ns.map(ms))).collect()
+}
+
+#[test]
+fn overlapping_executions_have_their_own_ends_and_sides() {
+    let run = run(r#"{ "from": "100ms", "every": "200ms", "times": 2, "for": "300ms",
+        "cut": { "from": "n1", "to": ["n2", "n3"] } }"#);
+    assert_eq!(periods_ms(&run), [(100, Some(400)), (300, Some(600))]);
+    let second = &run.faults[0].executions[1];
+    assert_eq!(second.sides[..], [vec!["n1"], vec!["n2", "n3"]]);
+    assert_eq!(second.targets[..], ["n1", "n2", "n3"]);
+}
+
+#[test]
+fn a_later_execution_can_end_before_an_earlier_one() {
+    // The second execution finds its target paused, and so has nothing to undo.
+    let run = run(r#"{ "from": "100ms", "every": "200ms", "times": 2, "pause": "n4", "for": "500ms" }"#);
+    assert_eq!(periods_ms(&run), [(100, Some(600)), (300, Some(300))]);
+}
+
+#[test]
+fn only_the_execution_that_gives_up_has_an_obstacle() {
+    let run = run(r#"{ "from": "100ms", "every": "700ms", "times": 2, "failover": "n1" },
+        { "at": "0s", "crash": "n4", "for": "200ms" }"#);
+    let obstacles = Vec::from_iter(run.faults[0].executions.iter().map(|it| it.obstacle.as_deref()));
+    assert_eq!(obstacles, [Some("n1 has no running replica"), None]);
 }

@@ -56,11 +56,11 @@ impl Bench {
 
     fn waits(&self) -> Vec<String> {
         let run = self.cluster.summary();
-        run.judgement().applications()[0].waiting.iter().map(|it| it.in_words(&run.names)).collect()
+        run.applications[0].waiting.iter().map(|it| it.in_words(&run.names)).collect()
     }
 
     fn has_met_fault(&self) -> bool {
-        self.cluster.summary().judgement().applications()[0].has_met_fault
+        self.cluster.summary().applications[0].has_met_fault
     }
 
     fn assert_reports(&self, parts: &[&str]) {
@@ -180,7 +180,7 @@ fn a_confirmed_write_is_not_judged_while_its_shard_is_down_and_is_lost_afterward
     bench.events(Span::from_secs(6));
     let run = bench.cluster.summary();
     assert_eq!(Vec::from_iter(run.losses.iter().map(|it| it.replicas)), [Some(1); 2]);
-    assert_eq!(run.judgement().why_losses_are_unknown(), None);
+    assert_eq!(run.why_losses_are_unknown(), None);
 }
 
 #[test]

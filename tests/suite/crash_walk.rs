@@ -98,7 +98,7 @@ pub(crate) fn observe(
 
 /// What S17 says of the loads of a run, weaknesses of 7.0.15 aside.
 pub(crate) fn unexplained(checks: &mut Checks) -> impl Iterator<Item = String> {
-    let findings = checks.take_findings().into_iter().map(|judged| judged.finding);
+    let findings = checks.take_findings().into_iter();
     findings.filter(|finding| finding.id == "S17" && finding.known_as.is_none()).map(|finding| finding.text)
 }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt::Write;
 
 use rcsim_explain::{Explanation, ExplanationRequest};
-use rcsim_observe::{Event, JudgedFinding, Place, Summary};
+use rcsim_observe::{Event, Finding, Place, Summary};
 use rcsim_report::Plain;
 use rcsim_runner::{Keep, Options};
 
@@ -28,13 +28,13 @@ const BEGIN_ELSEWHERE: &[(&str, &str, &str)] = &[
 ];
 
 /// One finding of each invariant and known weakness.
-fn of_each_kind(run: &Summary) -> Vec<&JudgedFinding> {
+fn of_each_kind(run: &Summary) -> Vec<&Finding> {
     let mut told = BTreeSet::new();
-    run.judged_findings().iter().filter(|finding| told.insert((&finding.id, finding.known_as))).collect()
+    run.findings.iter().filter(|finding| told.insert((&finding.id, finding.known_as))).collect()
 }
 
 /// What a chain begins with that the timeline did not do; `None` if the timeline did all of it.
-fn begins_elsewhere(run: &Summary, finding: &JudgedFinding) -> Option<String> {
+fn begins_elsewhere(run: &Summary, finding: &Finding) -> Option<String> {
     let explanation = Explanation::of(run, ExplanationRequest::Finding(finding));
     let is_of_timeline = |event: &Event| matches!(event, Event::FaultStarted { .. });
     let beginnings = explanation.beginnings();
@@ -92,7 +92,7 @@ fn explained(name: &str, id: &str) -> String {
     let committed =
         SCENARIOS.iter().find(|committed| committed.name.contains(name)).expect("it is committed");
     let run = committed.run(Keep::All);
-    let finding = run.judged_findings().iter().find(|finding| finding.id == id);
+    let finding = run.findings.iter().find(|finding| finding.id == id);
     let finding = finding.unwrap_or_else(|| panic!("{name} has no finding {id}"));
     Explanation::of(&run, ExplanationRequest::Finding(finding)).human(true, &Plain)
 }

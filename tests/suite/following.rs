@@ -19,7 +19,7 @@ fn run(cluster: &str, timeline: &str, seed: u64) -> Summary {
 /// When an entry acted, in ms, and on which nodes.
 fn acted(summary: &Summary, id: &str) -> (Vec<u64>, Vec<String>) {
     let fault = summary.faults.iter().find(|fault| fault.id == id).expect("the entry is there");
-    (fault.started_ns.iter().map(|ns| ns / 1_000_000).collect(), fault.targets.clone())
+    (fault.starts_ns().map(|ns| ns / 1_000_000).collect(), fault.overall().labels())
 }
 
 #[test]

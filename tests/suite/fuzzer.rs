@@ -30,7 +30,7 @@ fn every_file_runs_and_all_its_steps_take_place() {
     for (path, summary) in files.iter().zip(&runs) {
         assert_eq!(summary.verdict, Verdict::Passed, "{path}: {:?}", summary.findings);
         for fault in &summary.faults {
-            assert!(!fault.started_ns.is_empty(), "{path}: {} never acts", fault.id);
+            assert!(!fault.executions.is_empty(), "{path}: {} never acts", fault.id);
         }
         assert!(summary.expectations.len() >= 3, "{path} is not validated");
     }

@@ -7,6 +7,7 @@ use proptest::strategy::ValueTree;
 use proptest::test_runner::{RngSeed, TestRunner};
 use rcsim::prelude::*;
 use rcsim::strategies::{self, Case, Coverage, Family, Timeline, hold};
+use rcsim_observe::NodeStatus;
 
 use crate::failover;
 
@@ -79,7 +80,8 @@ fn every_scene_is_a_valid_scenario_in_any_cluster() {
 fn masters_stay_dead_and_each_is_replaced() {
     for case in draw(idle("1s", strategies::deaths(2..=2)), 4) {
         let summary = hold(&case).expect("it recovers");
-        let dead = summary.nodes.iter().filter(|node| ["down", "off"].contains(&node.role));
+        let dead =
+            summary.nodes.iter().filter(|node| [NodeStatus::Down, NodeStatus::Off].contains(&node.role));
         assert_eq!((dead.count(), summary.coverage["promoted"]), (2, 2), "{case:?}");
     }
 }
@@ -93,9 +95,9 @@ fn a_fault_at_an_election_begins_at_its_event_and_ends() {
         let cause = summary.records.iter().find(|record| record.event.name() == event.name);
         let cause = cause.expect("there is an election");
         let fault = &summary.faults[0];
-        assert!(fault.started_ns[0].abs_diff(cause.at_ns) < 1_000_000, "{case:?}");
-        assert_eq!(fault.targets, [summary.names.place(cause.place.expect("it has a node"))]);
-        assert!(summary.nodes.iter().all(|node| node.role != "down"), "{case:?}");
+        assert!(fault.executions[0].start_ns.abs_diff(cause.at_ns) < 1_000_000, "{case:?}");
+        assert_eq!(fault.targets(), [summary.names.place(cause.place.expect("it has a node"))]);
+        assert!(summary.nodes.iter().all(|node| node.role != NodeStatus::Down), "{case:?}");
     }
 }
 

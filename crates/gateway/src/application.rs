@@ -13,12 +13,12 @@ impl Gateway {
         let mut application = Application::default();
         (application.name, application.client) = (CLIENTS_NAME.to_owned(), u32::MAX);
         application.requests = self.simulation.served_requests(self.external_client);
-        let first_ns = self.simulation.faults().iter().filter_map(|it| it.started_ns.first().copied()).min();
+        let first_ns = self.simulation.faults().iter().filter_map(|it| it.first_start_ns()).min();
         application.has_met_fault =
             first_ns.is_some() && first_ns <= self.simulation.troubled_ns(self.external_client);
         let mut summary = self.simulation.into_summary();
         summary.programs.push(ProgramRun { terminal: CLIENTS_NAME.to_owned(), ..program });
-        summary.details_mut().applications = vec![application];
+        summary.applications = vec![application];
         summary
     }
 }

@@ -122,11 +122,12 @@ impl Gateway {
             return;
         }
         awaited.started = started();
-        for fault in self.simulation.faults().into_iter().filter(|it| !it.started_ns.is_empty()) {
+        for fault in self.simulation.faults().into_iter().filter(|it| !it.executions.is_empty()) {
             let awaited = &mut self.awaited_commands;
             let Some(index) = awaited.entries.iter().position(|(id, _)| *id == fault.id) else { continue };
             self.timed_orders.count_from(awaited.events.clone());
-            if let Some((entry, node)) = awaited.entries.remove(index).1.zip(fault.targets.first())
+            if let Some((entry, node)) =
+                awaited.entries.remove(index).1.zip(fault.executions[0].targets.first())
                 && let Err(why) = self.add_entry(OrderedEntry::of(naming(node, entry)))
             {
                 let what = "trigger a fault that is not possible".to_owned();

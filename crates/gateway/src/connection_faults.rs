@@ -151,7 +151,7 @@ impl Gateway {
             return;
         }
         let awaited = self.simulation.faults().into_iter().filter(|it| faults.awaited_heals.contains(&it.id));
-        let heals: usize = awaited.map(|it| it.started_ns.len()).sum();
+        let heals: usize = awaited.map(|it| it.executions.len()).sum();
         if std::mem::replace(&mut faults.heals, heals) < heals {
             self.heal_connections();
         }

@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 
 use rcsim_observe::summary::NodeSummary;
-use rcsim_observe::{ActionSubject, Place, Process, WorldView};
+use rcsim_observe::{ActionSubject, NodeStatus, Place, Process, WorldView};
 use rcsim_protocol::served::Served;
 use rcsim_protocol::{Reply, SharedSort};
 use rcsim_scenario::{Action, Entry, RolloutOrder, Span, Target, Vocabulary, When};
@@ -333,7 +333,9 @@ impl Gateway {
         });
         let mut names = stopped.collect::<Vec<_>>();
         let nodes = self.simulation.nodes();
-        names.shared_sort_by_key(|name| nodes.iter().any(|node| node.name == *name && node.role == "master"));
+        names.shared_sort_by_key(|name| {
+            nodes.iter().any(|node| node.name == *name && node.role == NodeStatus::Master)
+        });
         names
     }
 
@@ -361,7 +363,7 @@ impl Gateway {
                 Process::Off => format!("{name} has no power"),
             })
         };
-        let states: Vec<String> = order.targets.iter().filter_map(state).collect();
+        let states: Vec<String> = order.targets().iter().filter_map(state).collect();
         Some(match states.is_empty() {
             true => "nothing has changed".to_owned(),
             false => format!("nothing has changed: {} already", states.join(", ")),
@@ -409,10 +411,10 @@ fn describe(node: &NodeSummary, address: SocketAddr) -> Value {
         "name": node.name,
         "host": address.ip().to_string(),
         "port": address.port(),
-        "alive": matches!(node.role, "master" | "replica"),
-        "role": node.role,
+        "alive": node.role.is_active(),
+        "role": node.role.word(),
         "master": node.master,
         "slots": node.slots.to_string(),
-        "state": node.state,
+        "state": node.state.word(),
     })
 }

@@ -80,12 +80,9 @@ impl Gateway {
 
     fn has_only_unmet_faults(&mut self) -> bool {
         let Exposure { first_order_ns, last_command_ns, last_disturbance_ns, .. } = self.exposure;
-        let faults = self
-            .simulation
-            .faults()
-            .into_iter()
-            .filter(|it| it.action_kind().is_some_and(ActionKind::is_fault));
-        let first_ns = faults.filter_map(|it| it.started_ns.first().copied()).chain(first_order_ns).min();
+        let faults =
+            self.simulation.faults().into_iter().filter(|it| it.kind.is_some_and(ActionKind::is_fault));
+        let first_ns = faults.filter_map(|it| it.first_start_ns()).chain(first_order_ns).min();
         last_command_ns.is_some()
             && first_ns.is_some()
             && last_disturbance_ns <= first_ns

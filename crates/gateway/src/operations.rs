@@ -1,6 +1,6 @@
 //! Orders for the work of an operator, such as `failover`, `move-slot` and `reboot`. Each is answered when it is done.
 
-use rcsim_observe::{EventKind, Place, Process, WorldView};
+use rcsim_observe::{EventKind, NodeStatus, Place, Process, WorldView};
 use rcsim_protocol::{Reply, Slot};
 use rcsim_scenario::{Action, ActionKind, Script, Span, TypedAction};
 
@@ -18,7 +18,12 @@ impl Gateway {
     /// Makes a replica the master; for a master, its first replica.
     pub(crate) fn fail_over(&mut self, target: &str, mode: Option<FailoverMode>) -> Result<Started, String> {
         let mut node = self.single_node(target)?;
-        if !self.simulation.nodes().iter().any(|other| other.name == node && other.role == "replica") {
+        if !self
+            .simulation
+            .nodes()
+            .iter()
+            .any(|other| other.name == node && other.role == NodeStatus::Replica)
+        {
             let replicas = self.nodes_of(&[format!("replica-of:{node}")])?;
             node = replicas
                 .into_iter()

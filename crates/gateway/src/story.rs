@@ -82,8 +82,7 @@ impl Story {
 
     /// The obstacles to a goal, as `rcsim explain` names them.
     pub(crate) fn obstacles(&self, goal: &Goal, simulation: &Simulation) -> Vec<String> {
-        let has_dead_node =
-            || simulation.nodes().iter().any(|node| !matches!(node.role, "master" | "replica"));
+        let has_dead_node = || simulation.nodes().iter().any(|node| !node.role.is_active());
         let name = match goal {
             Goal::Event(name) => name,
             Goal::State(State::ClusterOk | State::SlotsCovered) if has_dead_node() => {
@@ -118,7 +117,7 @@ impl Story {
 /// Names the nodes that do not run and have no running replica.
 fn nodes_without_successor(nodes: &[NodeSummary]) -> Option<String> {
     let has_replica = |node: &NodeSummary| nodes.iter().any(|it| it.master.as_ref() == Some(&node.name));
-    let gone = nodes.iter().filter(|node| !matches!(node.role, "master" | "replica") && !has_replica(node));
+    let gone = nodes.iter().filter(|node| !node.role.is_active() && !has_replica(node));
     let states: Vec<String> = gone.map(|node| format!("{} is {}", node.name, node.role)).collect();
     (!states.is_empty()).then(|| format!("{}, without a running replica", states.join(" and ")))
 }

@@ -44,10 +44,9 @@ pub fn keeps_confirmed_writes(summary: &Summary, replicas: u32) -> Result<(), Du
 }
 
 fn was_judged(summary: &Summary, replicas: u32) -> Result<(), DurabilityError> {
-    let judgement = summary.judgement();
-    let why = match judgement.why_losses_are_unknown() {
+    let why = match summary.why_losses_are_unknown() {
         Some(why) => why.to_owned(),
-        None if judgement.has_confirmed_write(replicas) => return Ok(()),
+        None if summary.best_confirmation.is_some_and(|best| best >= replicas) => return Ok(()),
         None if replicas == 0 => "no write was acknowledged".to_owned(),
         None => format!("WAIT never returned {replicas} or more after a write"),
     };

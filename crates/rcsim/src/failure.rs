@@ -6,7 +6,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::PathBuf;
 
 use rcsim_observe::binaries::BinaryReport;
-use rcsim_observe::{Finding, FindingKind, JudgedFinding, Summary, Verdict};
+use rcsim_observe::{Finding, FindingKind, Summary, Verdict};
 use rcsim_report::failed_application::ASSERTION_ID;
 use rcsim_report::requests::RunRequests;
 use rcsim_report::{Interest, Plain, RunInfo, human, shell};
@@ -91,16 +91,13 @@ impl Failure {
 /// The finding has only the first line of the text.
 fn add_assertion(summary: &mut Summary, text: &str) {
     summary.verdict = summary.verdict.max(Verdict::Violated);
-    let assertion = JudgedFinding::without_facts(Finding {
-        id: ASSERTION_ID.to_owned(),
-        kind: FindingKind::Expectation,
-        at_ns: summary.sim_ns,
-        places: Vec::new(),
-        text: text.lines().next().unwrap_or_default().to_owned(),
-        known_as: None,
-        led_by: Vec::new(),
-    });
-    summary.set_findings([summary.judged_findings(), &[assertion]].concat());
+    let first_line = text.lines().next().unwrap_or_default().to_owned();
+    summary.findings.push(Finding::new(
+        ASSERTION_ID.to_owned(),
+        FindingKind::Expectation,
+        summary.sim_ns,
+        first_line,
+    ));
 }
 
 impl fmt::Display for Failure {
@@ -115,17 +112,16 @@ impl fmt::Display for Failure {
         if let Some(assertion) = &self.assertion {
             write!(formatter, "{assertion}\n\n")?;
         }
-        // The field is public, so the user may have edited it.
-        let summary = self.summary.reconciled();
+        let summary = &self.summary;
         let is_verbose = formatter.alternate()
             || std::env::var_os("RCSIM_VERBOSE").is_some_and(|it| !it.is_empty() && it != "0");
-        if is_verbose && !summary.details().applications.is_empty() {
-            write!(formatter, "{}\n\n", RunRequests::of(&summary).lines().join("\n"))?;
+        if is_verbose && !summary.applications.is_empty() {
+            write!(formatter, "{}\n\n", RunRequests::of(summary).lines().join("\n"))?;
         }
         formatter.write_str(&match self.assertion {
-            _ if is_verbose => human::without_next_steps(&summary, &about, Some(Interest::Detail)),
-            Some(_) => human::without_next_steps(&summary, &about, Some(Interest::Story)),
-            None => human(&summary, &about, (!summary.losses.is_empty()).then_some(Interest::Story), &Plain),
+            _ if is_verbose => human::without_next_steps(summary, &about, Some(Interest::Detail)),
+            Some(_) => human::without_next_steps(summary, &about, Some(Interest::Story)),
+            None => human(summary, &about, (!summary.losses.is_empty()).then_some(Interest::Story), &Plain),
         })?;
         // Proptest appends a full stop to the text. The last line protects the command from it.
         match (&*self.own_file, &self.assertion) {

@@ -5,8 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use rcsim_observe::summary::FaultLedger;
-use rcsim_observe::{Event, Record};
+use rcsim_observe::{Event, FaultLedger, Record};
 use rcsim_protocol::Version;
 use rcsim_scenario::{Action, Address, DiskContents, Span, Target};
 
@@ -17,7 +16,7 @@ const STOP_GRACE: Span = Span::from_secs(10);
 
 impl Simulation {
     /// Executes an action of a timeline now. Faults with a length end by themselves. Returns the number of the
-    /// action, under which [`Outcome::faults`](crate::Outcome::faults) has its ledger (`check` actions have none).
+    /// action, under which [`Simulation::faults`] has its ledger (`check` actions have none).
     ///
     /// ```
     /// use rcsim::prelude::*;

@@ -73,7 +73,6 @@ mod failure;
 mod faults;
 mod foreign_cases;
 mod invariants;
-mod outcome;
 mod programs;
 mod real_clients;
 mod real_servers;
@@ -93,7 +92,6 @@ pub use confirmed_writes::{DurabilityError, keeps_confirmed_writes};
 pub use error::{Error, ForkError};
 pub use external_clients::Received;
 pub use failure::Failure;
-pub use outcome::Outcome;
 #[doc(hidden)]
 pub use rcsim_observe::application::{Application, AwaitedAnswer, PendingRequest};
 pub use rcsim_observe::{
@@ -110,7 +108,7 @@ pub use rcsim_world::{
     may_change_keys,
 };
 pub use simulation::Simulation;
-pub use types::{Impact, LossCause, RespVersion, RunEnd};
+pub use types::{LossCause, RespVersion, RunEnd};
 
 /// The former name of [`ExternalClient`].
 #[deprecated(note = "use `ExternalClient`")]
@@ -132,7 +130,8 @@ pub mod prelude {
 
     pub use rcsim_client::program::{AskError, ConnectError, Connection, ConnectionClosed};
     pub use rcsim_client::{Program, Shell};
-    pub use rcsim_observe::summary::{Failover, FaultLedger, NodeSummary, ProgramRun, Summary, Verdict};
+    pub use rcsim_observe::FaultLedger;
+    pub use rcsim_observe::summary::{Failover, NodeSummary, ProgramRun, Summary, Verdict};
     pub use rcsim_observe::{
         Ending, Event, Finding, Loss, NodeView, Operation, OperationOutcome, Place, Process, Record,
         WorldView,
@@ -154,7 +153,7 @@ pub mod prelude {
     #[cfg(feature = "proptest")]
     pub use crate::strategies::{Covered, Property, PropertyError};
     pub use crate::{
-        Builder, ClusterNode, ClusterView, ExternalClient, Failure, Options, Outcome, Received, Simulation,
+        Builder, ClusterNode, ClusterView, ExternalClient, Failure, Options, Received, Simulation,
     };
 }
 
@@ -182,5 +181,5 @@ pub fn parse(text: &str) -> Result<rcsim_scenario::Scenario, Error> {
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
 pub fn verdict_line(summary: &rcsim_observe::Summary) -> String {
-    rcsim_report::VerdictText::of(&summary.reconciled()).line()
+    rcsim_report::VerdictText::of(summary).line()
 }

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use rcsim_observe::summary::{FaultLedger, NodeSummary, Summary, Verdict};
-use rcsim_observe::{Finding, Names, Operation, Record, WorldView};
+use rcsim_observe::summary::{NodeSummary, Summary, Verdict};
+use rcsim_observe::{FaultLedger, Finding, Names, Operation, Record, WorldView};
 use rcsim_protocol::Reply;
 use rcsim_runner::JudgedRun;
 use rcsim_scenario::{Action, Argument, Scenario, Span, State, Target};
@@ -259,6 +259,15 @@ impl Simulation {
         self
     }
 
+    /// Ends the simulation and judges it, like [`Simulation::into_summary`]. Nothing is healed first: if you want to know
+    /// whether the cluster recovers, heal the faults and let time pass before you call this.
+    ///
+    /// A run can pass although some invariants were not judged. [`Simulation::requiring_judged`] rules that out, and the
+    /// summary's `judgement` names them.
+    pub fn finish(self) -> Summary {
+        self.into_summary()
+    }
+
     /// Whether the simulation prints a report when it is dropped by a panic. It does, unless this says otherwise.
     #[must_use]
     pub fn reporting_panics(mut self, reports_panics: bool) -> Simulation {
@@ -280,7 +289,7 @@ impl Simulation {
         }
         if self.run.world().binaries().has_failed() {
             let valid = count_valid_findings(&summary.findings, &self.run);
-            summary.set_findings(summary.judged_findings()[..valid].to_vec());
+            summary.findings.truncate(valid);
             summary.losses.clear();
             summary.verdict = Verdict::Unknown;
         }

@@ -22,11 +22,12 @@ pub use rcsim_observe::reason::{
 };
 pub use rcsim_observe::summary::{Availability, ClientTotals, ExpectationResult, Millis, ProgramEnd, Said};
 pub use rcsim_observe::{
-    ActionSubject, Aspect, BlindSpot, CandidacyView, ClientFailure, ClientFailureKind, Consistency, Content,
-    DataDigest, DataPoint, DiskTrouble, EventKind, Example, Fact, FieldWrite, FindingKind, KeyState,
-    KeyWrite, LossCause, Measure, MissingWrite, MovedSlots, Names, NoService, Object, Observable,
-    OperationKind, Outage, Part, PeerView, RecordedWrite, StoredData, StoredEntryId, StoredGroup,
-    StoredStream, StoredValue, StreamEntry, Unchecked, Unreachable, Witness,
+    ActionSubject, Aspect, BlindSpot, CandidacyView, ClientFailure, ClientFailureKind, ClusterState,
+    Consistency, Content, DataDigest, DataPoint, Direction, DiskTrouble, EventKind, Example,
+    ExpectationPosition, Fact, FailoverCause, FaultExecution, FieldWrite, FindingFacts, FindingKind,
+    KeyState, KeyWrite, LossCause, Measure, MissingWrite, MovedSlots, Names, NoService, NodeStatus, Object,
+    Observable, OperationKind, Outage, Part, PeerView, RecordedWrite, Shortfall, StoredData, StoredEntryId,
+    StoredGroup, StoredStream, StoredValue, StreamEntry, Unchecked, Unreachable, Witness,
 };
 pub use rcsim_protocol::bus::MessageKind;
 pub use rcsim_protocol::resp::{CommandDecoder, CommandLimits, ProtocolError};

@@ -568,7 +568,7 @@ fn a_summary_names_what_was_not_judged() {
     assert!(summary.invariant_outcomes().contains(&("S1", rcsim::InvariantOutcome::Held)));
     assert!(rcsim::verdict_line(&summary).contains("not judged, because"));
     assert_eq!(
-        (summary.verdict, summary.event_records(), cluster.records()),
+        (summary.verdict, &summary.records[..], cluster.records()),
         (Verdict::Passed, &[][..], &[][..])
     );
     rcsim::require_judged(&mut summary);
@@ -594,7 +594,7 @@ fn two_wrong_replies() -> Summary {
 #[test]
 fn each_finding_leads_to_its_own_entry() {
     let summary = two_wrong_replies();
-    let entries = Vec::from_iter(summary.findings.iter().map(|it| summary.judgement().entry_of(it)));
+    let entries = Vec::from_iter(summary.findings.iter().map(|it| it.facts.entry.as_deref()));
     assert_eq!(entries, [Some("first"), Some("second")]);
 }
 
@@ -606,16 +606,12 @@ fn the_verdict_line_follows_the_edits_of_a_summary() {
     summary.findings[0].text = "reworded".to_owned();
     assert_eq!(rcsim::verdict_line(&summary), line, "a reworded finding keeps its facts");
 
-    let own = Finding {
-        id: "S3".to_owned(),
-        kind: rcsim::types::FindingKind::Safety,
-        ..summary.findings[0].clone()
-    };
+    let own = Finding::new("S3".to_owned(), rcsim::types::FindingKind::Safety, 0, "mine".to_owned());
     summary.findings = vec![own];
     let line = rcsim::verdict_line(&summary);
     assert!(line.contains("(S3)") && !line.contains("first on n1"), "{line}");
 
-    let by_hand = Summary { names: rcsim::types::Names::default(), ..summary };
+    let by_hand = Summary { catalogue: Vec::new(), ..summary };
     let line = rcsim::verdict_line(&by_hand);
     assert!(line.contains("an invariant was violated (S3)"), "{line}");
 }

@@ -31,13 +31,13 @@ impl Coverage {
         if let Some(fault) = summary.faults.iter().find(|fault| fault.must_fire && !fault.fired()) {
             return Err(not_judged(format_args!("the fault {} had no effect", fault.id)));
         }
-        let hosts = summary.judgement().applications();
+        let hosts = &summary.applications;
         let requests = || hosts.iter().flat_map(|host| host.requests.all());
         self.cases += 1;
         self.requests += requests().filter(|it| it.has_run()).count() as u64;
         self.has_attempts |= requests().next().is_some();
         self.has_faults |= !summary.faults.is_empty();
-        self.has_unstarted_fault |= summary.faults.iter().any(|fault| fault.started_ns.is_empty());
+        self.has_unstarted_fault |= summary.faults.iter().any(|fault| fault.executions.is_empty());
         self.met_fault += usize::from(hosts.iter().any(|host| host.has_met_fault));
         self.failovers += usize::from(summary.coverage.get("promoted").is_some_and(|count| *count > 0));
         self.rejections += usize::from(requests().any(|it| it.rejection().is_some()));

@@ -7,7 +7,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use rcsim::Simulation;
-use rcsim::prelude::{Event, Span, State};
+use rcsim::prelude::{FaultLedger, Span, State};
 use rcsim::strategies::Case;
 use rcsim::types::ActionKind;
 
@@ -236,22 +236,14 @@ impl Sim {
 /// The id of a fault of the network that has not ended. It applies only to the hosts that existed at its start. One at a
 /// request does not count: it is meant for the sender, and a test cannot know its time.
 fn active_network_fault(cluster: &Simulation) -> Option<String> {
-    let faults = cluster.faults();
-    let mut active = Vec::new();
-    for record in cluster.records() {
-        match record.event {
-            Event::FaultStarted { fault } => active.push(fault),
-            Event::FaultEnded { fault } => active.retain(|other| *other != fault),
-            Event::Healed => active.clear(),
-            _ => {}
-        }
-    }
-    let kinds = [ActionKind::Partition, ActionKind::Cut, ActionKind::Network].map(|kind| kind.word());
-    let mut active = active.into_iter().filter_map(|number| faults.get(number as usize));
-    let is_at_request = |id: &str| cluster.plan().iter().any(|it| it.id == id && it.when.request().is_some());
-    active
-        .find(|fault| kinds.contains(&fault.kind.as_str()) && !is_at_request(&fault.id))
-        .map(|fault| fault.id.clone())
+    let is_lasting = |fault: &FaultLedger| {
+        matches!(fault.kind, Some(ActionKind::Partition | ActionKind::Cut | ActionKind::Network))
+            && fault.executions.iter().any(|execution| execution.end_ns.is_none())
+    };
+    let is_at_request =
+        |id: &str| cluster.plan().entry(id).is_some_and(|entry| entry.when.request().is_some());
+    let active = cluster.faults().into_iter().find(|fault| is_lasting(fault) && !is_at_request(&fault.id));
+    active.map(|fault| fault.id)
 }
 
 fn restartable(code: impl AsyncFn() -> Result + 'static) -> Code {

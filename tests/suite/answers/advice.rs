@@ -15,7 +15,7 @@ pub(super) fn check(report: &Report, servers: &Servers) -> Result<(), String> {
         "the least loss is not first".to_owned()
     })?;
     // In a longer scenario a rollout that is stuck would continue, and stop the next node.
-    if report.run.faults.iter().any(|it| it.id.starts_with("rollout") && it.started_ns.is_empty()) {
+    if report.run.faults.iter().any(|it| it.id.starts_with("rollout") && it.executions.is_empty()) {
         return Ok(());
     }
     repairs.iter().try_for_each(|repair| {

@@ -15,7 +15,7 @@ use rcsim_scenario::Entry;
 /// Checks a run that has kept all records and its operations. `scenario` is its plan, with all faults in the timeline.
 pub(super) fn check(scenario: &Scenario, run: &Summary) -> Result<(), String> {
     // An application has no history.
-    run.losses.iter().filter(|loss| run.judgement().application(loss.client).is_none()).try_for_each(|loss| {
+    run.losses.iter().filter(|loss| run.application(loss.client).is_none()).try_for_each(|loss| {
         LostWrite::find(scenario, run, loss).and_then(|write| write.confirm()).map_err(|objection| {
             format!("the report says \"{}\", but {objection}: {loss:?}", loss.cause.sentence())
         })
@@ -262,7 +262,7 @@ impl<'a> LostWrite<'a> {
             let is_active = |start_ns: &u64| {
                 *start_ns <= to_ns && length.is_none_or(|it| from_ns <= start_ns + it.as_nanos())
             };
-            let starts_ns = &self.run.faults.iter().find(|it| it.id == entry.id)?.started_ns;
+            let starts_ns = Vec::from_iter(self.run.faults.iter().find(|it| it.id == entry.id)?.starts_ns());
             starts_ns.iter().any(is_active).then_some(&entry.action)
         })
     }
@@ -336,7 +336,8 @@ impl<'a> LostWrite<'a> {
                         .faults
                         .iter()
                         .filter(|it| it.id == *id)
-                        .flat_map(|it| &it.started_ns)
+                        .flat_map(|it| &it.executions)
+                        .map(|it| &it.start_ns)
                         .any(is_earlier)
             })
     }
@@ -380,7 +381,7 @@ impl<'a> LostWrite<'a> {
 
     /// The records until the write was found missing.
     fn records(&self) -> std::slice::Iter<'a, Record> {
-        let records = self.run.event_records();
+        let records = &self.run.records;
         records[..records.partition_point(|it| it.at_ns <= self.loss.noticed_ns)].iter()
     }
 

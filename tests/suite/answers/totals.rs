@@ -26,7 +26,7 @@ fn check_requests(report: &Report) -> Result<(), String> {
     let figures = &report.answer["requests"];
     let row = report.row("requests");
     // The application prints only its successes.
-    if !report.run.judgement().applications().is_empty() {
+    if !report.run.applications.is_empty() {
         let served = served + application::acknowledged_keys(&report.run).len() as u64;
         return ensure(figures["served"] == served && figures["failed"].as_u64() >= Some(failed), || {
             format!("{served} were served, not {figures}")
@@ -81,7 +81,7 @@ fn check_losses(report: &Report) -> Result<(), String> {
     };
     let lost = run.losses.len() as u64;
     let figure = &report.answer["lost_writes"];
-    let is_unjudged = figure.is_null() && !run.judgement().applications().is_empty();
+    let is_unjudged = figure.is_null() && !run.applications.is_empty();
     ensure(
         (*figure == lost || is_unjudged)
             && count("lost", " acknowledged") == lost

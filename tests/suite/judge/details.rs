@@ -13,7 +13,7 @@ fn run(keys: &str) -> Summary {
 }
 
 fn explain_first_finding(run: &Summary) -> String {
-    Explanation::of(run, ExplanationRequest::Finding(&run.judged_findings()[0])).human(true, &Plain)
+    Explanation::of(run, ExplanationRequest::Finding(&run.findings[0])).human(true, &Plain)
 }
 
 #[test]

@@ -77,7 +77,7 @@ fn no_timeline_entry_starts_after_the_period() {
         { "when": { "event": "promoted" }, "crash": "it", "must-fire": false }
     ]"#;
     let summary = run(HEALTHY, &[("timeline", timeline)]);
-    assert_eq!((summary.faults[1].started_ns.len(), summary.ending.outages.len()), (0, 0));
+    assert_eq!((summary.faults[1].executions.len(), summary.ending.outages.len()), (0, 0));
 }
 
 #[test]

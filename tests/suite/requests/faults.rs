@@ -78,7 +78,7 @@ fn play(story: &str, servers: Option<&Servers>) -> Client {
         assert_eq!(client.ask(node, commands), replies, "{step} in {entry}");
     }
     let run = client.cluster.summary();
-    assert!(run.judgement().applications()[0].has_met_fault, "{entry}");
+    assert!(run.applications[0].has_met_fault, "{entry}");
     assert_eq!(run.verdict, Verdict::Passed, "{entry}: {}", rcsim::verdict_line(&run));
     client
 }

@@ -84,6 +84,6 @@ impl Client {
     }
 
     fn log(&self) -> RequestLog {
-        self.cluster.summary().judgement().applications()[0].requests.clone()
+        self.cluster.summary().applications[0].requests.clone()
     }
 }

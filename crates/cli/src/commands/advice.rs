@@ -17,7 +17,7 @@ pub(crate) fn add(
     go_on: &dyn Fn() -> bool,
 ) {
     // The source alone lacks a program from the command line.
-    if !run.judgement().applications().is_empty() {
+    if !run.applications.is_empty() {
         return;
     }
     let changed = |overrides: &[(String, String)]| {

@@ -8,7 +8,7 @@ use rcsim_explore::omission::Omissions;
 use rcsim_explore::shrink::choose;
 use rcsim_explore::subject::{Explainer, ObservedRun};
 use rcsim_explore::{SeedResult, Signature};
-use rcsim_observe::{JudgedFinding, Place, Record, Summary};
+use rcsim_observe::{Finding, Place, Record, Summary};
 use rcsim_report::brief::{SCREEN_LINES, SCREEN_WIDTH};
 use rcsim_report::human::joined;
 use rcsim_report::secrets::{Secrets, mask_json};
@@ -141,7 +141,7 @@ fn answer<'a>(
         }
         return Ok(explainer.main().expect("a finding has an explanation"));
     }
-    let all: Vec<&str> = run.judged_findings().iter().map(|finding| finding.id.as_str()).collect();
+    let all: Vec<&str> = run.findings.iter().map(|finding| finding.id.as_str()).collect();
     match &arguments.finding {
         Some(id) if all.is_empty() => {
             Err(CommandError::Message(format!("the run has no finding {id}; it has no findings at all")))
@@ -178,13 +178,8 @@ fn place(name: &str, run: &Summary) -> Result<Place, CommandError> {
 }
 
 /// The first finding with the given id or signature.
-fn finding<'a>(
-    id: &str,
-    scenario: &Scenario,
-    options: &Options,
-    run: &'a Summary,
-) -> Option<&'a JudgedFinding> {
+fn finding<'a>(id: &str, scenario: &Scenario, options: &Options, run: &'a Summary) -> Option<&'a Finding> {
     let outcome = SeedResult::of(scenario, options, run, Coverage::default());
     let chosen = choose(&outcome, Some(id))?;
-    run.judged_findings().iter().find(|finding| Signature::of(run, finding) == chosen.signature)
+    run.findings.iter().find(|finding| Signature::of(run, finding) == chosen.signature)
 }

@@ -12,8 +12,7 @@ use std::sync::mpsc::{Receiver, TryRecvError, sync_channel};
 
 use rcsim::Simulation;
 use rcsim_gateway::{Gateway, Pace, Warning};
-use rcsim_observe::summary::FaultLedger;
-use rcsim_observe::{Event, Record, Verdict};
+use rcsim_observe::{Event, FaultLedger, Record, Verdict};
 use rcsim_report::attributions::attributions_json;
 use rcsim_report::escape::in_line;
 use rcsim_report::fitted::live_legend;

@@ -141,7 +141,7 @@ fn entry_on_host(source: &ScenarioSource) -> Option<(String, Vec<Variable>)> {
 /// The command line of the program on the host that `-- PROGRAM` uses; empty if the scenario has none.
 pub(crate) fn words_on_host(scenario: &Scenario) -> Vec<String> {
     for entry in Plan::of(scenario).iter() {
-        if let PlannedAction::Extension(Extension::Exec { terminal, words, .. }) = &entry.action
+        if let Action::Exec { terminal, words, .. } = &entry.action
             && terminal == HOST
         {
             return words.clone();

@@ -70,7 +70,7 @@ impl KeptFiles {
         program_inputs::protect_all_read()?;
         // After a signal that has ended the run, the files are still wanted. A signal from now on is meant for this work.
         let was_run_interrupted = interrupt::was_pressed();
-        for application in &mut run.details_mut().applications {
+        for application in &mut run.applications {
             for path in std::mem::take(&mut application.discarded_files) {
                 if interrupt::was_pressed() && !was_run_interrupted {
                     application.discarded_files.push(path);

@@ -52,6 +52,20 @@ fn assert_says(scenario: &Value, options: &[&str], texts: &[&str], never: &[&str
     never.iter().for_each(|text| assert!(!words.contains(text), "{text:?} in\n{answer}"));
 }
 
+/// The first partition ends at 22 s, and the second one, which blocks the election, goes on.
+#[test]
+fn a_partition_whose_repetitions_overlap_is_the_cause_until_the_last_one_ends() {
+    let timeline = json!([
+        { "id": "split", "from": "2s", "every": "18s", "times": 2, "partition": [["n4"], ["n2"]], "for": "20s" },
+        { "at": "25s", "crash": "n1" },
+    ]);
+    let mut overlap = scenario(json!({}), timeline);
+    overlap["expect"] = json!([{ "eventually": "cluster-ok", "within": "5s", "of": "crash" }]);
+    overlap["until"] = json!("35s");
+    let cause = run_text(&overlap.to_string(), &[]).row("cause");
+    assert!(cause.contains("a partition cut n4 off from n2 [split: for 20s]"), "{cause}");
+}
+
 /// Each shard has 1 GB in a thousand keys.
 fn with_data(mut scenario: Value, until: &str) -> Value {
     (scenario["data"], scenario["until"]) = (json!({ "bytes": "1GB", "keys": 1000 }), json!(until));

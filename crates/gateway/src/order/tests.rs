@@ -80,7 +80,7 @@ fn every_later_action_is_an_order_without_a_row() {
         gateway.order(&example.to_string()).expect("the example is valid");
         let ledger = gateway.simulation().last_fault().expect("it was added");
         let starts = usize::from(example["when"]["command"].is_null());
-        assert_eq!((ledger.action_kind(), ledger.started_ns.len()), (Some(kind), starts));
+        assert_eq!((ledger.kind, ledger.executions.len()), (Some(kind), starts));
     }
 }
 

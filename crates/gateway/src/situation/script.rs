@@ -1,7 +1,7 @@
 //! The means to write a situation: the nodes that play a part, and the orders that depend on them.
 
 use rcsim_observe::summary::NodeSummary;
-use rcsim_observe::{EventKind, WorldView};
+use rcsim_observe::{EventKind, NodeStatus, WorldView};
 use rcsim_protocol::{Settings, Slot, SlotSet, key_slot};
 use rcsim_scenario::{SlotRef, Target};
 use serde_json::json;
@@ -38,7 +38,7 @@ impl Script {
         let simulation = gateway.simulation();
         let slot = key_slot(key.as_bytes());
         let mut nodes = simulation.nodes();
-        nodes.retain(|node| matches!(node.role, "master" | "replica"));
+        nodes.retain(|node| node.role.is_active());
         let master_of = |it: Slot| simulation.nodes_of(&Target::MasterOf(SlotRef::Slot(it.number()))).pop();
         let master = master_of(slot).ok_or(format!("no running master has slot {slot}"))?;
         for node in nodes.iter_mut().filter(|node| node.name != master) {
@@ -98,17 +98,22 @@ impl Script {
 
     /// The masters that have slots.
     pub(super) fn masters(&self) -> Vec<String> {
-        self.names(&|node| node.role == "master" && !node.slots.is_empty())
+        self.names(&|node| node.role == NodeStatus::Master && !node.slots.is_empty())
     }
 
     /// All nodes, the replicas first.
     pub(super) fn all(&self) -> Vec<String> {
-        [self.names(&|node| node.role == "replica"), self.names(&|node| node.role == "master")].concat()
+        [
+            self.names(&|node| node.role == NodeStatus::Replica),
+            self.names(&|node| node.role == NodeStatus::Master),
+        ]
+        .concat()
     }
 
     /// The largest master of another shard.
     pub(super) fn other_master(&self) -> Result<String, String> {
-        let others = self.nodes.iter().filter(|node| node.role == "master" && node.name != self.master);
+        let others =
+            self.nodes.iter().filter(|node| node.role == NodeStatus::Master && node.name != self.master);
         let largest =
             others.filter(|node| node.slots.len() > 2 * SLOTS_OF_NEW_SHARD).max_by_key(|it| it.slots.len());
         Ok(largest.ok_or("there is no second shard")?.name.clone())

@@ -1,6 +1,7 @@
 //! The situations do what their steps say, and leave a cluster on which the next can be played.
 
 use rcsim_gateway::{Gateway, Pace, Service, Situation, default_cluster};
+use rcsim_observe::NodeStatus;
 use rcsim_scenario::{Scenario, State};
 
 use super::stage::Stage;
@@ -13,7 +14,7 @@ fn gateway(scenario: &Scenario) -> Gateway {
 
 /// The value of the key, if a running master returns it.
 fn stored_value(gateway: &mut Gateway) -> Option<String> {
-    let masters = gateway.simulation().nodes().into_iter().filter(|node| node.role == "master");
+    let masters = gateway.simulation().nodes().into_iter().filter(|node| node.role == NodeStatus::Master);
     let replies =
         masters.filter_map(|node| gateway.simulation_mut().command(&node.name, ["GET", KEY]).ok()?);
     replies.filter(|reply| !reply.is_error()).map(|reply| reply.to_string()).next()
@@ -58,7 +59,10 @@ fn failovers_and_commands_take_effect_in_a_cluster_with_a_password_which_stays_s
     let nodes = gateway.simulation().nodes();
     let reset = &nodes[0];
     let promoted = &nodes[3];
-    assert!(reset.role == "master" && reset.slots.is_empty() && !promoted.slots.is_empty(), "{nodes:?}");
+    assert!(
+        reset.role == NodeStatus::Master && reset.slots.is_empty() && !promoted.slots.is_empty(),
+        "{nodes:?}"
+    );
     let refusal = gateway.order("send n2,n3 CONFG SET masterauth sesame").expect_err("it has a typo");
     assert!(refusal.to_string().contains("n2 replies: ERR"), "{refusal}");
     assert!(!format!("{steps:?} {:?}", gateway.story()).contains("sesame"));

@@ -19,7 +19,7 @@ impl Simulation {
         let scenario = self.run.world().scenario();
         let end = |entry: &Entry| {
             entry.when.request()?;
-            let start_ns = *self.faults().iter().find(|it| it.id == entry.id)?.started_ns.first()?;
+            let start_ns = self.faults().iter().find(|it| it.id == entry.id)?.first_start_ns()?;
             Some(Span::from_millis(start_ns / 1_000_000 + felt_ms(entry, scenario) + QUIET_MS))
         };
         let end = scenario.timeline.iter().filter_map(end).fold(scenario.until, Span::max);

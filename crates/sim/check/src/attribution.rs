@@ -8,7 +8,7 @@
 use std::collections::BTreeSet;
 
 use litemap::LiteMap;
-use rcsim_observe::{Attribution, Explanation, Finding, FindingFacts, JudgedFinding, Place};
+use rcsim_observe::{Attribution, Explanation, Finding, FindingFacts, Place};
 use rcsim_protocol::{SharedSort, Slot, SlotSet};
 
 use crate::bugs::bug;
@@ -26,7 +26,7 @@ type FindingKey = (&'static str, Option<&'static str>, Vec<Place>, Option<String
 /// because a lasting one would fill the report.
 #[derive(Clone, Default)]
 pub(crate) struct Attributor {
-    findings: Vec<JudgedFinding>,
+    findings: Vec<Finding>,
     /// All attributions in their order, also those of exemptions, which have no finding.
     attributions: Vec<Attribution>,
     reported: BTreeSet<FindingKey>,
@@ -81,7 +81,7 @@ impl Findings for Attributor {
 
 impl Attributor {
     /// The findings since the last call.
-    pub(crate) fn take_findings(&mut self) -> Vec<JudgedFinding> {
+    pub(crate) fn take_findings(&mut self) -> Vec<Finding> {
         std::mem::take(&mut self.findings)
     }
 
@@ -240,11 +240,20 @@ impl Attributor {
             let led_by = scene.facts.journal.leading_to(&places, at_ns);
             let id = invariant.id.to_owned();
             let kind = invariant.kind;
-            let finding = Finding { id, kind, at_ns, places, text, known_as, led_by };
             let facts =
                 FindingFacts { case, effect: Some(effect), slot, key, crash, ..FindingFacts::default() };
             self.attributions.extend(attribution.clone());
-            self.findings.push(JudgedFinding { finding, facts, attribution });
+            self.findings.push(Finding {
+                id,
+                kind,
+                at_ns,
+                places,
+                text,
+                known_as,
+                led_by,
+                facts,
+                attribution,
+            });
         }
     }
 

@@ -1,6 +1,6 @@
 //! The description of an invariant: all that the judge, the reports and the manual know about it.
 
-pub(crate) use rcsim_observe::run_details::Evidence;
+pub(crate) use rcsim_observe::invariant_guide::Evidence;
 use rcsim_observe::{EventKind, FindingKind, Observable};
 
 /// How the cost of checking an invariant grows.

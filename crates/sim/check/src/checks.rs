@@ -11,8 +11,8 @@ use rcsim_observe::audit::Flaw;
 use rcsim_observe::binaries::Exchange;
 use rcsim_observe::impact::Refusals;
 use rcsim_observe::{
-    Attribution, BlindSpot, EventKind, Explanation, Fact, JudgedFinding, Operation, Place, Reconfiguration,
-    Record, RecordedWrite, Redirection, Unjudged, WorldView,
+    Attribution, BlindSpot, EventKind, Explanation, Fact, Finding, Operation, Place, Reconfiguration, Record,
+    RecordedWrite, Redirection, Unjudged, WorldView,
 };
 
 use self::early_recovery::EarlyRecovery;
@@ -316,7 +316,7 @@ impl Checks {
     }
 
     /// The findings since the last call, in order of time.
-    pub fn take_findings(&mut self) -> Vec<JudgedFinding> {
+    pub fn take_findings(&mut self) -> Vec<Finding> {
         self.attributor.take_findings()
     }
 

@@ -5,7 +5,6 @@ use std::ops::Range;
 use rcsim_protocol::{Epoch, NodeIx, Slot};
 
 use crate::record::Place;
-use crate::summary::{Names, Summary};
 
 /// The circumstances of a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
@@ -30,40 +29,10 @@ pub struct Circumstances {
     pub listed_owners: Vec<(Slot, NodeIx)>,
     /// Where and when reads were stale. A run that keeps no records has none.
     pub stale_series: Vec<StaleSeries>,
-    /// The servers without cluster mode.
-    pub standalone_servers: Vec<Place>,
     /// The periods in which bus messages piled up in a node's memory, in order of their start.
     pub link_backlogs: Vec<LinkBacklog>,
     /// The known differences from real servers that the run has touched, each at most once.
     pub differences: Vec<KnownDifference>,
-}
-
-impl Circumstances {
-    pub(crate) const NONE: Circumstances = Circumstances {
-        blocks: Vec::new(),
-        loads: Vec::new(),
-        values: None,
-        awaited_requests: Vec::new(),
-        inherited_variables: Vec::new(),
-        bus_bytes: 0,
-        current_epochs: Vec::new(),
-        listed_owners: Vec::new(),
-        stale_series: Vec::new(),
-        standalone_servers: Vec::new(),
-        link_backlogs: Vec::new(),
-        differences: Vec::new(),
-    };
-
-    /// Those of a finished run.
-    pub fn of(run: &Summary) -> &Circumstances {
-        &run.details().circumstances
-    }
-
-    /// Whether the node of an event has no cluster mode. Only the names of a finished run know that.
-    pub fn is_standalone(node: NodeIx, names: &Names) -> bool {
-        let place = names.nodes.get(node.index()).and_then(|(_, place)| *place);
-        place.is_some_and(|place| names.details().circumstances.standalone_servers.contains(&place))
-    }
 }
 
 /// A period in which a node kept at least [`LinkBacklog::SMALLEST`] bytes of bus messages that it could not send.

@@ -12,7 +12,6 @@ use std::ops::{AddAssign, Range};
 use rcsim_protocol::SlotSet;
 
 use crate::record::Place;
-use crate::summary::Summary;
 pub use advice::{SlowerDisk, TrialCost, TrialOutage, TriedChange};
 pub use aftermath::{
     Evictions, FailedOperation, FailingClient, OpenSlot, OperationFailure, Repair, RepairStep,
@@ -82,55 +81,6 @@ pub struct Impact {
 }
 
 impl Impact {
-    /// The cost of a finished run. A summary that was built by hand has none.
-    pub fn of(run: &Summary) -> &Impact {
-        const NONE: &Impact = &Impact {
-            downtimes: Vec::new(),
-            write_downtimes: Vec::new(),
-            why_downtime_is_unknown: None,
-            why_losses_are_unknown: None,
-            healed_ns: None,
-            healed_faults: Vec::new(),
-            requests: Requests { served: 0, failed: 0, unanswered: 0, unsent: 0 },
-            requests_by_client: Vec::new(),
-            slow_requests: 0,
-            interval_ns: 0,
-            intervals: Vec::new(),
-            faults: Vec::new(),
-            evictions: None,
-            open_slots: Vec::new(),
-            failed_operations: Vec::new(),
-            failing_clients: Vec::new(),
-            repairs: None,
-            data_losses: Vec::new(),
-            lost_client_keys: None,
-            has_data_set: false,
-            has_background_writes: false,
-            has_client_writes: false,
-            competing_elections: None,
-            slower_disk: None,
-            advice: None,
-            judged_by_ns: None,
-        };
-        run.details().impact.as_ref().unwrap_or(NONE)
-    }
-
-    /// Adds the repairs that were tried to a finished run.
-    pub fn add_repairs(run: &mut Summary, repairs: Vec<Repair>) {
-        Impact::amend(run, |impact| impact.repairs = Some(repairs));
-    }
-
-    /// Adds the results of trials to a finished run.
-    #[doc(hidden)]
-    pub fn amend(run: &mut Summary, change: impl FnOnce(&mut Impact)) {
-        // A summary that was built by hand has no impact, and must stay equal to its clones.
-        if run.details().impact.is_some()
-            && let Some(impact) = &mut run.details_mut().impact
-        {
-            change(impact);
-        }
-    }
-
     /// Whether writes may have been lost although none is listed.
     pub fn may_hide_lost_writes(&self) -> bool {
         self.why_losses_are_unknown.is_some() || (self.has_background_writes && !self.has_client_writes)

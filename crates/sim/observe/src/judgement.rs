@@ -2,11 +2,9 @@
 
 use crate::binaries::Unjudged;
 use crate::record::{Place, Record};
-use crate::run_details::RunDetails;
 
 /// What the findings of a run leave unsaid. An invariant held if it has no finding and is not among `unjudged`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-#[non_exhaustive]
 pub struct Judgement {
     /// The ids of all invariants.
     pub invariants: Vec<&'static str>,
@@ -14,32 +12,9 @@ pub struct Judgement {
     pub unjudged: Vec<Unjudged>,
     /// The causes of the findings that are known weaknesses, and the exemptions.
     pub attributions: Vec<Attribution>,
-    /// The table of [`Judgement::entry_of`], with the text of a finding and the id of its timeline entry.
-    pub(crate) entries: Vec<(String, String)>,
-    /// The internal results of the run. Only the module `released` reads and writes this field and the previous one.
-    pub(crate) details: RunDetails,
 }
 
 impl Judgement {
-    pub(crate) const EMPTY: &Judgement = &Judgement {
-        invariants: Vec::new(),
-        unjudged: Vec::new(),
-        attributions: Vec::new(),
-        entries: Vec::new(),
-        details: RunDetails::NONE,
-    };
-
-    /// Combines its parts.
-    pub fn new(unjudged: Vec<Unjudged>, attributions: Vec<Attribution>) -> Judgement {
-        Judgement { unjudged, attributions, ..Judgement::default() }
-    }
-
-    /// Adds the ids of all invariants.
-    #[must_use]
-    pub fn of_invariants(self, invariants: Vec<&'static str>) -> Judgement {
-        Judgement { invariants, ..self }
-    }
-
     /// The reason why this invariant was not judged; `None` if it was.
     pub fn why_unjudged(&self, id: &str) -> Option<&str> {
         self.unjudged.iter().find(|it| it.id == id).map(|it| it.reason.as_str())

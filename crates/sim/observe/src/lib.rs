@@ -17,13 +17,12 @@
 //! | [`snapshot`] | the state of all processes and their views at one instant, as plain data |
 //! | [`aspect`] | the parts of a snapshot that can be shown as a table |
 //! | [`data`] | digests of a node's data |
-//! | [`finding`] | a violation, with the last events before it |
-//! | [`judged_finding`] | a finding with its facts and its cause, as rcsim passes it around |
+//! | [`finding`] | a violation, with its facts, its cause and the last events before it |
 //! | [`audit`] | the checks of an audit, and what it has found |
-//! | [`summary`] | the released results of a run |
-//! | [`run_details`] | its internal results |
-//! | `released` | converts between the two |
-//! | [`changing_targets`] | the targets of each execution of a repeating entry |
+//! | [`summary`] | the results of a run |
+//! | [`fault_ledger`] | the executions and the effects of a timeline entry |
+//! | [`judgement`] | the invariants that were not judged, and the causes of violations that do not count |
+//! | [`invariant_guide`] | how reports word and explain the violation of an invariant |
 //! | [`binaries`] | the server binaries of a run, their crashes, and the checks that could not be judged |
 //! | [`history`] | the operations of clients, with their outcomes |
 //! | [`circumstances`] | what blocked a process, and the scenario's values that explanations quote |
@@ -47,18 +46,18 @@ pub mod audit;
 pub mod binaries;
 pub mod blind_spot;
 pub mod change_log;
-pub mod changing_targets;
 pub mod circumstances;
 pub mod client_failure;
 pub mod consistency;
 pub mod data;
 pub mod ending;
 pub mod event;
+pub mod fault_ledger;
 pub mod finding;
 pub mod fsync;
 pub mod history;
 pub mod impact;
-pub mod judged_finding;
+pub mod invariant_guide;
 pub mod judgement;
 pub mod key_write;
 pub mod loss;
@@ -69,9 +68,7 @@ pub mod reason;
 pub mod reconfiguration;
 pub mod record;
 pub mod redirection;
-mod released;
 pub mod request;
-pub mod run_details;
 pub mod snapshot;
 pub mod summary;
 pub mod wire;
@@ -87,13 +84,14 @@ pub use consistency::{Consistency, Content, Example, Measure, Object, Unchecked,
 pub use data::{DataDigest, DataPoint, StoredData, StoredEntryId, StoredGroup, StoredStream, StoredValue};
 pub use ending::{Ending, NoService, Outage, Unreachable};
 pub use event::{Event, EventKind, MovedSlots, event_names};
-pub use finding::{Finding, FindingKind};
+pub use fault_ledger::{Direction, FaultExecution, FaultLedger};
+pub use finding::{ExpectationPosition, Finding, FindingFacts, FindingKind, Shortfall};
 pub use fsync::{Fsync, FsyncCaller};
 pub use history::{
     CONSUMER_GROUP, FieldWrite, Operation, OperationKind, OperationOutcome, Part, StreamEntry,
 };
 pub use impact::Impact;
-pub use judged_finding::{ExpectationPosition, FindingFacts, JudgedFinding, Shortfall};
+pub use invariant_guide::InvariantGuide;
 pub use judgement::{Attribution, Explanation, InvariantOutcome, Judgement};
 pub use key_write::{KeyState, KeyWrite, MissingWrite, RecordedWrite};
 pub use loss::{Loss, LossCause};
@@ -103,8 +101,7 @@ pub use reconfiguration::Reconfiguration;
 pub use record::{Place, Record};
 pub use redirection::{Redirection, RedirectionKind};
 pub use request::{LoggedRequest, RequestEnd, RequestLog, RequestNotice, RequestSubject};
-pub use run_details::{InvariantGuide, RunDetails};
 pub use snapshot::{NodeState, WorldSnapshot};
-pub use summary::{Names, Summary, Verdict};
+pub use summary::{ClusterState, FailoverCause, Names, NodeStatus, Summary, Verdict};
 pub use wire::{WireAction, WireConnection, WireEvent};
 pub use world_view::{CandidacyView, DiskTrouble, NodeView, PeerView, Process, WorldView};

@@ -1,17 +1,21 @@
 //! The results of a run, as plain data for reports and tests.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::fmt;
 
 use rcsim_protocol::{Epoch, NodeId, NodeIx, Offset, SlotSet};
 
-use crate::action_kind::{ActionKind, ActionSubject};
-use crate::changing_targets::ChangingTargets;
+use crate::application::Application;
+use crate::binaries::Unjudged;
+use crate::circumstances::Circumstances;
 use crate::client_failure::ClientFailure;
 use crate::consistency::Consistency;
 use crate::ending::Ending;
+use crate::fault_ledger::FaultLedger;
 use crate::finding::Finding;
 use crate::history::Operation;
+use crate::impact::Impact;
+use crate::invariant_guide::{Evidence, InvariantGuide};
 use crate::judgement::{InvariantOutcome, Judgement};
 use crate::loss::Loss;
 use crate::record::{Place, Record};
@@ -59,7 +63,7 @@ impl Verdict {
     }
 }
 
-/// The results of a finished run.
+/// The results of a finished run. Later releases may add fields.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Summary {
     /// The scenario's name.
@@ -109,9 +113,30 @@ pub struct Summary {
     pub operations: Vec<Operation>,
     /// The names of the nodes and places in the records.
     pub names: Names,
+    /// The invariants that were not judged, and the causes of the violations that do not count.
+    pub judgement: Judgement,
+    /// What the run cost its users.
+    pub impact: Impact,
+    /// The causes that no event shows.
+    pub circumstances: Circumstances,
+    /// The user's own programs and hosts, in the order of their first start.
+    pub applications: Vec<Application>,
+    /// The expectations that were not checked, with the reasons.
+    pub unchecked: Vec<Unjudged>,
+    /// Whether a limit or the user stopped the run before its end.
+    pub is_aborted: bool,
+    /// The largest number of replicas that WAIT has reported for a write; `None` if no write was acknowledged.
+    pub best_confirmation: Option<u32>,
+    /// What the reports need from the catalogue of invariants, which is in a crate that they do not use.
+    pub catalogue: Vec<InvariantGuide>,
 }
 
 impl Summary {
+    /// The invariants that were not judged, and the causes of the violations that do not count.
+    pub fn judgement(&self) -> &Judgement {
+        &self.judgement
+    }
+
     /// The id and the outcome of each invariant, in the order of `rcsim list invariants`.
     pub fn invariant_outcomes(&self) -> Vec<(&'static str, InvariantOutcome)> {
         let judgement = self.judgement();
@@ -127,9 +152,28 @@ impl Summary {
         judgement.invariants.iter().map(|id| (*id, outcome(id))).collect()
     }
 
-    /// The same as the field `records`.
-    pub fn event_records(&self) -> &[Record] {
-        &self.records
+    /// The application that has this number among the clients; `None` for a client of the scenario.
+    pub fn application(&self, client: u32) -> Option<&Application> {
+        self.applications.iter().find(|application| application.client == client)
+    }
+
+    /// Why more writes may be lost than [`Summary::losses`] lists; `None` if the list is complete.
+    pub fn why_losses_are_unknown(&self) -> Option<&str> {
+        self.impact.why_losses_are_unknown.as_deref()
+    }
+
+    /// A violation of this invariant, as a clause of the verdict.
+    pub fn effect(&self, id: &str) -> &'static str {
+        self.guide(id).map_or("an invariant was violated", |guide| guide.effect)
+    }
+
+    /// The evidence for a violation of this invariant.
+    pub fn evidence(&self, id: &str) -> Option<Evidence> {
+        self.guide(id).map(|guide| guide.evidence)
+    }
+
+    fn guide(&self, id: &str) -> Option<&InvariantGuide> {
+        self.catalogue.iter().find(|guide| guide.id == id)
     }
 }
 
@@ -146,12 +190,8 @@ pub struct Names {
     pub places: Vec<String>,
     /// By number: the clients' names in the scenario, and then the hosts of applications.
     pub clients: Vec<String>,
-    /// The targets of repeating timeline entries.
-    #[doc(hidden)]
-    pub targets: ChangingTargets,
-    /// The released `Summary` cannot get a field, but this part of it can. Only the module `released` uses it.
-    #[doc(hidden)]
-    pub judgement: Option<Arc<Judgement>>,
+    /// The servers without cluster mode. Only the names of a finished run have them.
+    pub standalone_servers: Vec<Place>,
 }
 
 impl Names {
@@ -181,6 +221,12 @@ impl Names {
         })
     }
 
+    /// Whether a node has no cluster mode.
+    pub fn is_standalone(&self, node: NodeIx) -> bool {
+        let place = self.nodes.get(node.index()).and_then(|(_, place)| *place);
+        place.is_some_and(|place| self.standalone_servers.contains(&place))
+    }
+
     /// The name of a client in the scenario.
     pub fn client(&self, client: u32) -> String {
         self.clients.get(client as usize).cloned().unwrap_or_else(|| format!("client {client}"))
@@ -189,42 +235,6 @@ impl Names {
     /// The name of a place in the scenario.
     pub fn place(&self, place: Place) -> String {
         self.places.get(place.index()).cloned().unwrap_or_else(|| place.to_string())
-    }
-}
-
-/// The effects of a timeline entry.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct FaultLedger {
-    /// Its id in the scenario.
-    pub id: String,
-    /// The word that names its kind: `crash`, `partition` …
-    pub kind: String,
-    /// The names of its targets. If it repeats, those of all executions, or a network fault's first sides.
-    pub targets: Vec<String>,
-    /// The command or the command line of the program, or the messages that it concerns.
-    pub says: Option<String>,
-    /// When it began, in virtual ns; empty if it never did.
-    pub started_ns: Vec<u64>,
-    /// Whether it must have an effect for the run to mean anything.
-    pub must_fire: bool,
-    /// Its effects by name: messages cut, connections reset, writes lost …; zeros are left out.
-    pub effect: BTreeMap<&'static str, u64>,
-}
-
-impl FaultLedger {
-    /// The kind as a type; `None` only in a ledger that was built by hand with an unknown word.
-    pub fn action_kind(&self) -> Option<ActionKind> {
-        ActionKind::from_word(&self.kind)
-    }
-
-    /// The part of the world that the entry acts on.
-    pub fn subject(&self) -> Option<ActionSubject> {
-        self.action_kind().map(ActionKind::subject)
-    }
-
-    /// Whether it had any effect.
-    pub fn fired(&self) -> bool {
-        !self.started_ns.is_empty() && self.effect.values().any(|count| *count > 0)
     }
 }
 
@@ -346,9 +356,8 @@ pub struct Availability {
 pub struct Failover {
     /// The master that was lost or replaced, by name.
     pub master: String,
-    /// What took it away: the fault's word, `manual`, or else `election`. If a message alone promoted the winner,
-    /// `votes` is `None`.
-    pub cause: String,
+    /// What took it away. If a message alone promoted the winner, `votes` is `None`.
+    pub cause: FailoverCause,
     /// When it was taken away.
     pub down_at_ms: Option<Millis>,
     /// First PFAIL at any other node.
@@ -384,6 +393,50 @@ impl Failover {
     }
 }
 
+/// What took a master away.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum FailoverCause {
+    /// Its process was killed.
+    Crash,
+    /// Its host lost power.
+    PowerOff,
+    /// Its process was paused.
+    Pause,
+    /// It was told to shut down.
+    Stop,
+    /// Its process exited by itself.
+    Exit,
+    /// A partition or a cut separated it from the majority of masters.
+    Partition,
+    /// An operator asked for the failover.
+    Manual,
+    /// A replica took over although the master had none of these troubles.
+    #[default]
+    Election,
+}
+
+impl FailoverCause {
+    /// The word in reports and in JSON.
+    pub const fn word(self) -> &'static str {
+        match self {
+            FailoverCause::Crash => "crash",
+            FailoverCause::PowerOff => "power-off",
+            FailoverCause::Pause => "pause",
+            FailoverCause::Stop => "stop",
+            FailoverCause::Exit => "exit",
+            FailoverCause::Partition => "partition",
+            FailoverCause::Manual => "manual",
+            FailoverCause::Election => "election",
+        }
+    }
+}
+
+impl fmt::Display for FailoverCause {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(self.word())
+    }
+}
+
 /// Virtual time in thousandths of a millisecond, kept exact; shown as milliseconds with three decimals.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Millis(pub u64);
@@ -400,14 +453,14 @@ impl Millis {
 pub struct NodeSummary {
     /// Its name in the scenario.
     pub name: String,
-    /// `master`, `replica`, `standalone` (without cluster mode), `down`, `paused` or `off`.
-    pub role: &'static str,
+    /// Its role, or why it has none.
+    pub role: NodeStatus,
     /// Its config epoch; as a replica its master's.
     pub config_epoch: Epoch,
     /// Slots that it owns in its own view.
     pub slots: SlotSet,
-    /// `ok` or `fail` in its own view.
-    pub state: &'static str,
+    /// The cluster's state in its own view.
+    pub state: ClusterState,
     /// The name of its master, if it is a replica.
     pub master: Option<String>,
     /// How far it is in its replication stream, in bytes; `None` if no process runs.
@@ -415,6 +468,76 @@ pub struct NodeSummary {
     /// How many bytes of its master's stream it does not have yet, if it is a replica, both run, and its data are from
     /// that stream.
     pub lag: Option<u64>,
+}
+
+/// The role of a node, or why it has none.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum NodeStatus {
+    /// It runs as a master.
+    Master,
+    /// It runs as a replica.
+    Replica,
+    /// It runs without cluster mode.
+    Standalone,
+    /// It has no process.
+    Down,
+    /// Its process is paused.
+    Paused,
+    /// Its host has no power.
+    Off,
+    /// It is a real server whose role is not known.
+    Unreachable,
+}
+
+impl NodeStatus {
+    /// The word in reports and in JSON.
+    pub const fn word(self) -> &'static str {
+        match self {
+            NodeStatus::Master => "master",
+            NodeStatus::Replica => "replica",
+            NodeStatus::Standalone => "standalone",
+            NodeStatus::Down => "down",
+            NodeStatus::Paused => "paused",
+            NodeStatus::Off => "off",
+            NodeStatus::Unreachable => "unreachable",
+        }
+    }
+
+    /// Whether it is a node of a cluster whose process runs.
+    pub const fn is_active(self) -> bool {
+        matches!(self, NodeStatus::Master | NodeStatus::Replica)
+    }
+}
+
+impl fmt::Display for NodeStatus {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(self.word())
+    }
+}
+
+/// What a node reports as `cluster_state`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ClusterState {
+    /// It serves requests.
+    Ok,
+    /// It refuses them, or has no process.
+    Fail,
+}
+
+impl ClusterState {
+    /// The word in reports and in JSON.
+    pub const fn word(self) -> &'static str {
+        match self {
+            ClusterState::Ok => "ok",
+            ClusterState::Fail => "fail",
+        }
+    }
+}
+
+impl fmt::Display for ClusterState {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(self.word())
+    }
 }
 
 /// An expectation of the scenario and its result.

@@ -1,8 +1,8 @@
 //! The changes that were tried against the losses of a run, in words and as JSON. A report advises no other setting.
 
+use rcsim_observe::Summary;
 use rcsim_observe::impact::{TrialCost, TriedChange};
 use rcsim_observe::summary::Millis;
-use rcsim_observe::{Impact, Summary};
 use rcsim_protocol::phrases::{agreeing, counted, counted_with_commas, with_commas};
 use serde_json::{Value, json};
 
@@ -14,14 +14,14 @@ const TITLE: &str = "to lose less (the scenario was run again with each change)"
 
 /// Under a heading, the changes that help with their figures, and then the others; empty if none was tried.
 pub fn section(run: &Summary, width: usize, paint: &dyn Paint) -> Vec<String> {
-    let Some(changes) = &Impact::of(run).advice else { return Vec::new() };
+    let Some(changes) = &run.impact.advice else { return Vec::new() };
     let lines = changes.iter().flat_map(|change| in_words(change, run)).map(|line| format!("  {line}"));
     wrap_all([paint.paint(Style::Heading, TITLE)].into_iter().chain(lines), width)
 }
 
 /// The change that helps most, with its figures; `None` if none was tried.
 pub fn best(run: &Summary) -> Option<String> {
-    let changes = Impact::of(run).advice.as_ref()?;
+    let changes = run.impact.advice.as_ref()?;
     if let Some(best) = changes.first()
         && let Some(with) = best.with
         && best.helps()
@@ -111,5 +111,5 @@ pub fn json(run: &Summary) -> Value {
             "without": cost(change.without),
         })
     };
-    Impact::of(run).advice.as_ref().map(|all| all.iter().map(change).collect::<Value>()).into()
+    run.impact.advice.as_ref().map(|all| all.iter().map(change).collect::<Value>()).into()
 }

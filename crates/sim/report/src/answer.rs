@@ -27,7 +27,7 @@ mod writes;
 
 use litemap::LiteMap;
 use rcsim_observe::impact::SLOW_REQUEST_NS;
-use rcsim_observe::{Impact, Place, Summary};
+use rcsim_observe::{NodeStatus, Place, Summary};
 use rcsim_protocol::phrases::{agreeing, counted_with_commas, enumerated, with_commas};
 
 use crate::client_failures::commonest_reason;
@@ -152,7 +152,7 @@ pub fn percent(part: u64, all: u64) -> String {
 
 fn requests(run: &Summary) -> AnswerRow {
     let row = |style, line: String| AnswerRow::new("requests", style, line);
-    let impact = Impact::of(run);
+    let impact = &run.impact;
     let requests = impact.requests;
     let due = with_commas(impact.requests.due());
     let row = match requests.not_served() {
@@ -193,14 +193,14 @@ fn request_caveats(run: &Summary) -> Vec<String> {
         let reads = counted_with_commas(run.clients.stale_reads, "read");
         format!("{reads} returned stale data, up to {} out of date", rounded(run.clients.stalest_ns))
     });
-    let attempts = (Impact::of(run).requests.not_served() > 0 && !run.judgement().applications().is_empty())
+    let attempts = (run.impact.requests.not_served() > 0 && !run.applications.is_empty())
         .then(|| "each attempt of an application counts, even if its retry succeeded".to_owned());
     stale.into_iter().chain(attempts).collect()
 }
 
 /// The client with the smallest share of served requests, if there are several.
 fn worst_client(run: &Summary) -> Option<String> {
-    let all = &Impact::of(run).requests_by_client;
+    let all = &run.impact.requests_by_client;
     let busy = (0..).zip(all).filter(|(_, it)| it.due() > 0 && all.len() > 1);
     let (client, worst) =
         busy.min_by_key(|(_, it)| u128::from(it.served) * 1_000_000 / u128::from(it.due()))?;
@@ -210,7 +210,7 @@ fn worst_client(run: &Summary) -> Option<String> {
 }
 
 fn failed(run: &Summary, has_details: bool) -> Option<AnswerRow> {
-    let all = &Impact::of(run).failed_operations;
+    let all = &run.impact.failed_operations;
     let shown = if has_details { all.len() } else { all.len().min(FAILURES_SHOWN) };
     let mut lines: Vec<String> =
         all[..shown].iter().map(|it| crate::failed_operations::in_words(it, run)).collect();
@@ -219,13 +219,13 @@ fn failed(run: &Summary, has_details: bool) -> Option<AnswerRow> {
 }
 
 fn healed(run: &Summary) -> Option<AnswerRow> {
-    let impact = Impact::of(run);
+    let impact = &run.impact;
     let at = stamp(impact.healed_ns?, second_digits(run));
     let faults = match impact.healed_faults.as_slice() {
         [] => "the scenario".to_owned(),
         faults => shortened_list(faults.iter().map(|fault| run.faults[*fault].id.clone()).collect()),
     };
-    let has_clients = run.names.clients.len() > run.judgement().applications().len();
+    let has_clients = run.names.clients.len() > run.applications.len();
     let requests = if has_clients { "; later requests do not count" } else { "" };
     Some(AnswerRow::new(
         "healed",
@@ -239,9 +239,7 @@ fn at_the_end(run: &Summary) -> AnswerRow {
     let problems = node_problems(run);
     let state = match state {
         Some(state) => state,
-        None if Impact::of(run).why_downtime_is_unknown.is_some()
-            || !Impact::of(run).failing_clients.is_empty() =>
-        {
+        None if run.impact.why_downtime_is_unknown.is_some() || !run.impact.failing_clients.is_empty() => {
             "all slots have a master".to_owned()
         }
         None if problems.is_empty() && details.is_empty() => {
@@ -264,19 +262,22 @@ fn node_problems(run: &Summary) -> Vec<String> {
 
 /// The clauses for the nodes that do not run.
 fn stopped_nodes(run: &Summary) -> Vec<String> {
-    let clause = |roles: &[&str], state: &str| {
+    let clause = |roles: &[NodeStatus], state: &str| {
         let nodes = (0..).map(Place).zip(&run.nodes).filter(|(_, node)| roles.contains(&node.role));
         let places: Vec<Place> = nodes.map(|(place, _)| place).collect();
         let is = agreeing(places.len(), "is", "are");
         (!places.is_empty()).then(|| format!("{} {is} {state}", named(&places, &run.names)))
     };
-    [clause(&["down", "off"], "down"), clause(&["paused"], "paused")].into_iter().flatten().collect()
+    [clause(&[NodeStatus::Down, NodeStatus::Off], "down"), clause(&[NodeStatus::Paused], "paused")]
+        .into_iter()
+        .flatten()
+        .collect()
 }
 
 /// The expectations that were not checked, as quoted sentences, by reason.
 fn unchecked_expectations(run: &Summary) -> LiteMap<&str, Vec<String>> {
     let mut groups: LiteMap<&str, Vec<String>> = LiteMap::new();
-    for expectation in &run.details().unchecked {
+    for expectation in &run.unchecked {
         groups.entry(&expectation.reason).or_default().push(format!("\"{}\"", expectation.title));
     }
     groups
@@ -305,6 +306,8 @@ fn not_judged(run: &Summary, has_details: bool) -> AnswerRow {
 
 #[cfg(test)]
 mod tests {
+    use rcsim_observe::Impact;
+
     use super::*;
     use crate::example;
     use crate::paint::Plain;
@@ -321,7 +324,7 @@ mod tests {
         let impact =
             Impact { why_downtime_is_unknown: why(), why_losses_are_unknown: why(), ..Impact::default() };
         let mut run = example::with_unjudged("");
-        run.details_mut().impact = Some(impact);
+        run.impact = impact;
         let text = lines(&rows(&run, false), usize::MAX, &Plain);
         assert_eq!(text[0], "  down        not measured, because n1 is hidden");
         assert!(text.contains(&"  lost        not measured, because n1 is hidden".to_owned()), "{text:#?}");
@@ -335,7 +338,7 @@ mod tests {
             held: None,
             seen: String::new(),
         });
-        run.details_mut().unchecked =
+        run.unchecked =
             vec![rcsim_observe::Unjudged::new("expect-1", "n1 is a replica", "a server had crashed")];
 
         let line = "the expectation \"n1 is a replica\", because a server had crashed".to_owned();

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use rcsim_observe::program_failure::without_colours;
 use rcsim_observe::summary::{Millis, ProgramRun};
 use rcsim_observe::{
-    ActionKind, Application, AwaitedAnswer, Event, JudgedFinding, Loss, PendingRequest, Record, Summary,
+    ActionKind, Application, AwaitedAnswer, Event, Finding, Loss, PendingRequest, Record, Summary,
 };
 use rcsim_protocol::phrases::{counted_with_commas, enumerated};
 use serde_json::{Value, json};
@@ -36,9 +36,7 @@ pub const WHY_RUNS_DIFFER: &str = "a program does not repeat if it takes random 
 pub(crate) fn replaces(record: &Record, run: &Summary) -> bool {
     match record.event {
         Event::KeysChanged { slot, .. } => slot.is_some(),
-        Event::ProgramEnded { fault, .. } => {
-            run.faults[fault as usize].action_kind() == Some(ActionKind::Exec)
-        }
+        Event::ProgramEnded { fault, .. } => run.faults[fault as usize].kind == Some(ActionKind::Exec),
         _ => false,
     }
 }
@@ -46,7 +44,7 @@ pub(crate) fn replaces(record: &Record, run: &Summary) -> bool {
 /// The lines for the story.
 pub(crate) fn story(run: &Summary, level: Interest) -> Vec<StoryLine> {
     let mut lines = Vec::new();
-    for application in run.judgement().applications() {
+    for application in &run.applications {
         let mut add = |at_ns, symbol, verb, rest, why| {
             let sentence = say(symbol, Interest::Story, verb, rest, why);
             lines.push(StoryLine {
@@ -101,22 +99,22 @@ pub(crate) fn story(run: &Summary, level: Interest) -> Vec<StoryLine> {
 
 /// The clause for a run in which no application has met a fault.
 pub fn untested(run: &Summary) -> Option<String> {
-    let applications = run.judgement().applications();
+    let applications = &run.applications;
     let names: Vec<String> = applications.iter().map(|it| it.name.clone()).collect();
     (!names.is_empty() && !applications.iter().any(|it| it.has_met_fault))
         .then(|| format!("{} met no fault", enumerated(&names, "and")))
 }
 
 /// The application whose program a finding is about.
-pub fn behind_finding<'a>(run: &'a Summary, finding: &JudgedFinding) -> Option<&'a Application> {
+pub fn behind_finding<'a>(run: &'a Summary, finding: &Finding) -> Option<&'a Application> {
     let id = finding.facts.entry.as_deref()?;
-    let entry = run.faults.iter().find(|it| it.id == id && it.action_kind() == Some(ActionKind::Exec))?;
-    run.judgement().applications().iter().find(|application| entry.targets.contains(&application.name))
+    let entry = run.faults.iter().find(|it| it.id == id && it.kind == Some(ActionKind::Exec))?;
+    run.applications.iter().find(|application| entry.targets().contains(&application.name))
 }
 
 /// A line about the real files that each program has read.
 pub(crate) fn inputs(run: &Summary) -> impl Iterator<Item = String> {
-    run.judgement().applications().iter().filter_map(|application| {
+    run.applications.iter().filter_map(|application| {
         let (count, digest) = application.files_read?;
         let files = counted_with_commas(count.into(), "file");
         Some(format!(
@@ -129,7 +127,7 @@ pub(crate) fn inputs(run: &Summary) -> impl Iterator<Item = String> {
 
 /// The rows below the verdict.
 pub(crate) fn rows(run: &Summary) -> Vec<AnswerRow> {
-    let applications = run.judgement().applications();
+    let applications = &run.applications;
     let spared = Vec::from_iter(applications.iter().filter(|it| !it.has_met_fault).map(|it| it.name.clone()));
     let untested = (!spared.is_empty()).then(|| {
         let who = enumerated(&spared, "and");
@@ -175,13 +173,13 @@ pub(crate) fn json(run: &Summary) -> Value {
             "notes": Value::from_iter(notes),
         })
     };
-    run.judgement().applications().iter().map(object).collect()
+    run.applications.iter().map(object).collect()
 }
 
 fn programs<'a>(run: &'a Summary, application: &'a Application) -> impl Iterator<Item = &'a ProgramRun> {
     run.programs.iter().filter(move |program| {
         program.terminal == application.name
-            && run.faults.iter().any(|it| it.id == program.id && it.action_kind() == Some(ActionKind::Exec))
+            && run.faults.iter().any(|it| it.id == program.id && it.kind == Some(ActionKind::Exec))
     })
 }
 
@@ -229,7 +227,7 @@ pub fn output(run: &Summary, application: &Application, is_whole: bool) -> Vec<(
 
 /// The beginning of the command line of each program.
 pub fn command_lines(run: &Summary) -> Vec<String> {
-    let entries = run.faults.iter().filter(|it| it.action_kind() == Some(ActionKind::Exec));
+    let entries = run.faults.iter().filter(|it| it.kind == Some(ActionKind::Exec));
     entries.filter_map(|it| it.says.as_deref()).map(crate::fault::beginning).collect()
 }
 

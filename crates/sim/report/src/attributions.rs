@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use rcsim_observe::summary::Millis;
-use rcsim_observe::{Attribution, Explanation, JudgedFinding, Record, Summary};
+use rcsim_observe::{Attribution, Explanation, Finding, Record, Summary};
 use rcsim_protocol::Gather;
 use rcsim_protocol::phrases::counted_with_commas;
 use serde_json::{Value, json};
@@ -14,12 +14,12 @@ use crate::sentence::Interest;
 use crate::time::{millis_json, second_digits, stamp};
 
 /// The line under a finding that a known weakness explains: `cause: at T+20.000s, n1 crashes`.
-pub fn cause_line(run: &Summary, finding: &JudgedFinding) -> Option<String> {
+pub fn cause_line(run: &Summary, finding: &Finding) -> Option<String> {
     cause(run, finding).map(|cause| format!("cause: {cause}"))
 }
 
 /// The same without its label.
-pub(crate) fn cause(run: &Summary, finding: &JudgedFinding) -> Option<String> {
+pub(crate) fn cause(run: &Summary, finding: &Finding) -> Option<String> {
     finding.attribution.as_ref().map(|it| in_words(run, &it.cause))
 }
 
@@ -37,7 +37,7 @@ pub(crate) fn exemption_lines(run: &Summary) -> Vec<String> {
         "exempt: {cases} in which Redis gives no guarantee ({names}); `rcsim lookup NAME` explains each"
     )];
     for (name, it) in exemptions() {
-        let effect = run.details().effect(it.invariant);
+        let effect = run.effect(it.invariant);
         let times = if it.count > 1 { format!(" {} times, first", it.count) } else { String::new() };
         let on = if it.places.is_empty() {
             String::new()
@@ -62,7 +62,7 @@ pub fn attributions_json(run: &Summary) -> Value {
             "invariant": it.invariant,
             "weakness": weakness,
             "exemption": exemption,
-            "finding": run.judged_findings().iter().position(|finding| finding.attribution.as_ref() == Some(it)),
+            "finding": run.findings.iter().position(|finding| finding.attribution.as_ref() == Some(it)),
             "count": it.count,
             "at_ms": millis_json(Millis::from_ns(it.at_ns)),
             "nodes": it.places.iter().map(|place| run.names.place(*place)).collect::<Vec<_>>(),
@@ -95,13 +95,10 @@ mod tests {
     #[test]
     fn only_the_finding_of_an_attribution_gets_its_cause() {
         let run = example::summary();
-        let cause = cause_line(&run, &run.judged_findings()[0]).expect("a cause");
+        let cause = cause_line(&run, &run.findings[0]).expect("a cause");
         assert!(cause.starts_with("cause: at T+25.102s, n2 suspects that n1"), "{cause}");
-        let later = Finding { at_ns: run.sim_ns, ..run.findings[0].clone() };
-        let unexplained = Finding { known_as: None, ..run.findings[0].clone() };
-        let edited = Summary { findings: vec![later, unexplained], ..run };
-        let edited = edited.reconciled();
-        assert!(edited.judged_findings().iter().all(|finding| cause_line(&edited, finding).is_none()));
+        let unexplained = Finding { attribution: None, ..run.findings[0].clone() };
+        assert_eq!(cause_line(&run, &unexplained), None);
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! The server binaries of a run in reports: their releases and hashes, and their crashes.
 
 use rcsim_observe::summary::Millis;
-use rcsim_observe::{BinaryReport, Crash, JudgedFinding, Names, Unjudged, UsedBinary};
+use rcsim_observe::{BinaryReport, Crash, Finding, Names, Unjudged, UsedBinary};
 use serde_json::{Value, json};
 
 use crate::narration::named;
@@ -31,7 +31,7 @@ pub fn lines(report: &BinaryReport, names: &Names) -> Vec<String> {
 }
 
 /// The server's own report on the crash behind a finding; empty for other findings.
-pub(crate) fn crash_lines(report: &BinaryReport, finding: &JudgedFinding, has_details: bool) -> Vec<String> {
+pub(crate) fn crash_lines(report: &BinaryReport, finding: &Finding, has_details: bool) -> Vec<String> {
     let signature = finding.facts.crash.as_ref();
     let is_meant = |crash: &&Crash| {
         crash.at_ns == finding.at_ns
@@ -97,7 +97,7 @@ mod tests {
         crash.stack = vec!["dbDelete".to_owned(), "call".to_owned()];
         let mut finding = example::summary().findings.remove(0);
         (finding.id, finding.places) = ("S21".to_owned(), vec![Place(1)]);
-        let mut finding = JudgedFinding::without_facts(finding);
+        finding.attribution = None;
         finding.facts.crash = Some(crash.signature.clone());
         let mut binary = UsedBinary::new("./server", "Valkey", "9.9.9", &"ab".repeat(32), Version::default());
         binary.places = vec![Place(0), Place(1)];
@@ -105,7 +105,7 @@ mod tests {
         report.binaries.push(binary);
         report.crashes.push(Crash::new(finding.at_ns, Place(1), crash));
         report.unjudged_invariants.push(Unjudged::new("S14", "name", "hidden"));
-        run.set_findings(vec![finding]);
+        run.findings = vec![finding];
         (run, report)
     }
 
@@ -136,6 +136,6 @@ mod tests {
     #[test]
     fn crashes_are_similar_only_at_the_same_source_line() {
         let (run, _) = crashed_run();
-        assert_eq!(case_of(&run, &run.judged_findings()[0]), "N crashed: assertion 'a == 1' at db.c:42.");
+        assert_eq!(case_of(&run, &run.findings[0]), "N crashed: assertion 'a == 1' at db.c:42.");
     }
 }

@@ -3,7 +3,7 @@
 use std::ops::RangeInclusive;
 
 use litemap::LiteMap;
-use rcsim_observe::circumstances::{Block, BlockCause, Circumstances, ServerFile};
+use rcsim_observe::circumstances::{Block, BlockCause, ServerFile};
 use rcsim_observe::{Event, Place, Summary};
 use rcsim_protocol::phrases::{agreeing, with_commas};
 
@@ -48,7 +48,7 @@ impl BlockGroup {
         period: RangeInclusive<u64>,
     ) -> Vec<BlockGroup> {
         let mut groups: LiteMap<BlockCause, BlockGroup> = LiteMap::new();
-        for (place, block) in &Circumstances::of(run).blocks {
+        for (place, block) in &run.circumstances.blocks {
             let Block { from_ns, until_ns, calls, longest_ns, .. } = *block;
             let Some(total_ns) = until_ns.min(*period.end()).checked_sub(from_ns.max(*period.start())) else {
                 continue;

@@ -11,7 +11,7 @@ mod explained;
 mod findings;
 mod story;
 
-use rcsim_observe::{Impact, Summary, Verdict};
+use rcsim_observe::{Summary, Verdict};
 
 use crate::answer::{self, AnswerRow, Told};
 use crate::escape::in_line;
@@ -109,7 +109,7 @@ impl Brief<'_> {
         let is_said = |clause: Option<String>| clause.is_some_and(|clause| sentence.contains(&clause));
         let told = Told {
             loss_count: is_said(lost_writes_in_words(run.losses.len() as u64)),
-            key_count: is_said(answer::lost_data_clause(Impact::of(run).lost_data())),
+            key_count: is_said(answer::lost_data_clause(run.impact.lost_data())),
             loss_cause: explained == Some(&Topic::LostWrites),
             outage_cause: explained == Some(&Topic::Outage),
             final_state: run.verdict == Verdict::Passed && crate::ending::remarks(run).headline.is_some(),
@@ -155,7 +155,7 @@ pub fn height(text: &str) -> usize {
 pub fn needs_explanation(run: &Summary) -> bool {
     !run.findings.is_empty()
         || !run.losses.is_empty()
-        || !Impact::of(run).data_losses.is_empty()
+        || !run.impact.data_losses.is_empty()
         || crate::ending::remarks(run).headline.is_some()
 }
 

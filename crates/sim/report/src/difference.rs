@@ -86,7 +86,7 @@ type Fact = (String, String, [String; 2]);
 /// The number of events that are the same at the start. Events are compared in their trace format, so the index of a
 /// timeline entry does not matter.
 pub fn common_events(one: &Summary, other: &Summary) -> usize {
-    let pairs = one.event_records().iter().zip(other.event_records());
+    let pairs = one.records.iter().zip(&other.records);
     pairs.take_while(|(a, b)| record_to_json(a, one) == record_to_json(b, other)).count()
 }
 
@@ -199,8 +199,7 @@ impl Difference<'_> {
             let fact = |(of, what, [a, b]): Fact| json!({ "of": of, "what": what, "a": a, "b": b });
             facts.into_iter().map(fact).collect()
         };
-        let next =
-            |run: &Summary| run.event_records().get(self.common).map(|record| record_to_json(record, run));
+        let next = |run: &Summary| run.records.get(self.common).map(|record| record_to_json(record, run));
         let [(a, one), (b, other)] = self.runs;
         json!({
             "same": self.is_none(),
@@ -303,7 +302,7 @@ mod tests {
         let one = example::summary();
         let mut other = example::summary();
         other.records.remove(9);
-        other.set_findings(Vec::new());
+        other.findings = Vec::new();
         other.fingerprint = "ff".repeat(16);
         let common = common_events(&one, &other);
         assert_eq!(common, 9);
@@ -328,7 +327,7 @@ mod tests {
             Difference { runs, common, divergences: &[vote()], states: [None, None] }.human(false, &Plain)
         };
         assert!(told(&other).contains("none of this\n\nresults"), "{}", told(&other));
-        other.set_findings(Vec::new());
+        other.findings = Vec::new();
         let expected =
             "first in this one\n  B  T+26.044s S3: n4 and n5 were both elected in epoch 7\n\nresults";
         assert!(told(&other).contains(expected), "{}", told(&other));

@@ -10,7 +10,7 @@ use crate::paint::Style;
 const PATHS_SHOWN: usize = 3;
 
 pub(crate) fn row(run: &Summary) -> Option<AnswerRow> {
-    let writers = run.judgement().applications().iter().filter(|it| !it.discarded_files.is_empty());
+    let writers = run.applications.iter().filter(|it| !it.discarded_files.is_empty());
     let lines = Vec::from_iter(writers.flat_map(|application| lines(run, application)));
     (!lines.is_empty()).then_some(AnswerRow { label: "discarded", lines, style: Style::Doubt })
 }

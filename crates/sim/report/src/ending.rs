@@ -1,7 +1,6 @@
 //! Describes problems at the end of a run: slots that are unserved, unwritable or open, unreachable writes, clients that
 //! still fail, and the next steps for the user.
 
-use rcsim_observe::circumstances::Circumstances;
 use rcsim_observe::impact::{DownCause, Downtime, FailingClient, OpenSlot, ShardDowntime};
 use rcsim_observe::summary::{Millis, ProgramRun};
 use rcsim_observe::{Impact, NoService, Outage, Place, Summary, Unreachable};
@@ -73,7 +72,7 @@ pub fn remarks(run: &Summary) -> Remarks {
     if !ending.has_served {
         return no_cluster(programs);
     }
-    let teller = Teller { run, impact: Impact::of(run) };
+    let teller = Teller { run, impact: &run.impact };
     let mut lines: Vec<String> = ending.outages.iter().map(|outage| teller.outage(outage)).collect();
     let without_master = ending.outages.iter().fold(SlotSet::empty(), |all, outage| all.union(&outage.slots));
     let unserved = teller.add_refusals(&teller.impact.downtimes, "unavailable", &without_master, &mut lines);
@@ -186,7 +185,7 @@ impl Teller<'_> {
     /// The reason for an outage of slots that nodes still assign to an owner which does not claim them.
     fn listed_owners(&self, outage: &Outage) -> Option<String> {
         let mut owners = Vec::new();
-        for (slot, owner) in &Circumstances::of(self.run).listed_owners {
+        for (slot, owner) in &self.run.circumstances.listed_owners {
             let name = self.run.names.node(*owner);
             let is_old =
                 self.run.names.nodes[owner.index()].1.is_some_and(|it| self.run.names.place(it) != name);
@@ -373,7 +372,7 @@ pub(crate) fn json(run: &Summary) -> Value {
     };
     let view = |(place, since_ns): &(Place, u64)| json!({ "node": names.place(*place), "since_ms": millis(*since_ns) });
     json!({
-        "up": ending.has_served && ending.is_up() && !Impact::of(run).is_still_down(),
+        "up": ending.has_served && ending.is_up() && !run.impact.is_still_down(),
         "formed": ending.has_served,
         "outages": ending.outages.iter().map(outage).collect::<Vec<_>>(),
         "down_views": ending.down_views.iter().map(view).collect::<Vec<_>>(),

@@ -5,13 +5,16 @@ use std::collections::BTreeMap;
 use rcsim_observe::impact::{
     DownCause, Downtime, FaultImpact, FaultOutcome, Impact, Latency, RequestInterval, Requests, ShardDowntime,
 };
+use rcsim_observe::invariant_guide::Evidence;
 use rcsim_observe::reason::*;
-use rcsim_observe::run_details::Evidence;
 use rcsim_observe::summary::{
-    Availability, ClientTotals, ExpectationResult, Failover, FaultLedger, Millis, Names, NodeSummary,
-    ProgramEnd, ProgramRun, Said, Summary, Verdict,
+    Availability, ClientTotals, ExpectationResult, Failover, Millis, Names, NodeSummary, ProgramEnd,
+    ProgramRun, Said, Summary, Verdict,
 };
-use rcsim_observe::{Attribution, EventKind, Explanation, InvariantGuide, Judgement, RunDetails, Unjudged};
+use rcsim_observe::{
+    ActionKind, Attribution, ClusterState, EventKind, Explanation, FailoverCause, FaultExecution,
+    FaultLedger, InvariantGuide, Judgement, NodeStatus, Unjudged,
+};
 use rcsim_observe::{
     ClientFailure, ClientFailureKind, Consistency, Content, Example, Measure, Object, Operation,
     OperationKind, OperationOutcome, Unchecked, Witness,
@@ -34,24 +37,30 @@ pub(crate) fn names() -> Names {
 }
 
 pub(crate) fn faults() -> Vec<FaultLedger> {
-    let fault =
-        |id: &str, kind: &str, targets: &[&str], started_ns: &[u64], effect: &[(&'static str, u64)]| {
-            let targets = targets.iter().map(ToString::to_string).collect();
-            let effect = BTreeMap::from_iter(effect.iter().copied());
-            let id = id.to_owned();
-            let kind = kind.to_owned();
-            let started_ns = started_ns.to_vec();
-            FaultLedger { id, kind, targets, says: None, started_ns, must_fire: true, effect }
-        };
+    let crash = FaultExecution {
+        start_ns: 20_000_000_000,
+        end_ns: Some(20_000_000_000),
+        targets: ["n1".to_owned()].into(),
+        ..FaultExecution::default()
+    };
+    let partition = FaultExecution {
+        start_ns: 29_000_000_000,
+        end_ns: Some(30_000_000_000),
+        targets: ["n2".to_owned(), "n3".to_owned()].into(),
+        sides: [vec!["n2".to_owned()], vec!["n3".to_owned()]].into(),
+        ..FaultExecution::default()
+    };
+    let ledger = |id: &str, kind, execution| FaultLedger {
+        id: id.to_owned(),
+        kind: Some(kind),
+        executions: vec![execution],
+        must_fire: true,
+        ..FaultLedger::default()
+    };
+    let effect = BTreeMap::from([("connections reset", 20), ("processes ended", 1)]);
     vec![
-        fault(
-            "crash-1",
-            "crash",
-            &["n1"],
-            &[20_000_000_000],
-            &[("connections reset", 20), ("processes ended", 1)],
-        ),
-        fault("partition-1", "partition", &["n2", "|", "n3"], &[29_000_000_000], &[]),
+        FaultLedger { effect, ..ledger("crash-1", ActionKind::Crash, crash) },
+        ledger("partition-1", ActionKind::Partition, partition),
     ]
 }
 
@@ -61,9 +70,7 @@ fn at(micros: u64, place: Option<u32>, event: Event) -> Record {
 
 /// The run with this judgement, a small catalogue, and no further details.
 fn judged(mut run: Summary, unjudged: Vec<Unjudged>, attributions: Vec<Attribution>) -> Summary {
-    let judgement = Judgement::new(unjudged, attributions).of_invariants(vec!["S1", "S3", "L1"]);
-    let mut details = RunDetails::default();
-    details.catalogue = vec![
+    run.catalogue = vec![
         InvariantGuide {
             id: "S3",
             effect: "two replicas were elected in one epoch",
@@ -71,9 +78,11 @@ fn judged(mut run: Summary, unjudged: Vec<Unjudged>, attributions: Vec<Attributi
         },
         InvariantGuide { id: "L4", effect: "no replica took over in time", evidence: Evidence::NoSuccessor },
     ];
-    let findings = std::mem::take(&mut run.findings);
-    run.set_judgement(judgement, details, Vec::new());
-    Summary { findings, ..run }.reconciled().into_owned()
+    for finding in &mut run.findings {
+        finding.attribution = attributions.iter().find(|it| it.invariant == finding.id).cloned();
+    }
+    run.judgement = Judgement { invariants: vec!["S1", "S3", "L1"], unjudged, attributions };
+    run
 }
 
 /// What the crash of [`summary`] cost.
@@ -223,7 +232,7 @@ fn consistency() -> Consistency {
 
 pub(crate) fn summary() -> Summary {
     let mut run = judged(results(), Vec::new(), attributions());
-    run.details_mut().impact = Some(impact());
+    run.impact = impact();
     run
 }
 
@@ -245,21 +254,21 @@ fn final_nodes() -> Vec<NodeSummary> {
         role,
         config_epoch: Epoch(epoch),
         slots,
-        state: "ok",
+        state: ClusterState::Ok,
         master: None,
-        offset: (role != "down").then_some(Offset(52_310)),
+        offset: (role != NodeStatus::Down).then_some(Offset(52_310)),
         lag: None,
     };
     let slot = |number| Slot::new(number).expect("a slot");
     vec![
-        master("n1", "down", 1, SlotSet::empty()),
+        master("n1", NodeStatus::Down, 1, SlotSet::empty()),
         NodeSummary {
             master: Some("n4".to_owned()),
             offset: Some(Offset(52_268)),
             lag: Some(42),
-            ..master("n2", "replica", 7, SlotSet::empty())
+            ..master("n2", NodeStatus::Replica, 7, SlotSet::empty())
         },
-        master("n4", "master", 7, SlotSet::range(slot(0), slot(5460))),
+        master("n4", NodeStatus::Master, 7, SlotSet::range(slot(0), slot(5460))),
     ]
 }
 
@@ -274,13 +283,15 @@ fn results() -> Summary {
         events: 4321,
         messages: 1234,
         findings: vec![Finding {
-            id: "S3".to_owned(),
-            kind: FindingKind::Safety,
-            at_ns: 26_044_000_000,
             places: vec![Place(3), Place(4)],
-            text: "n4 and n5 were both elected in epoch 7".to_owned(),
             known_as: Some("EL-05"),
             led_by: vec![records[12].clone()],
+            ..Finding::new(
+                "S3".to_owned(),
+                FindingKind::Safety,
+                26_044_000_000,
+                "n4 and n5 were both elected in epoch 7".to_owned(),
+            )
         }],
         faults: faults(),
         programs: vec![ProgramRun {
@@ -328,6 +339,14 @@ fn results() -> Summary {
         records,
         operations: Vec::new(),
         names: names(),
+        judgement: Default::default(),
+        impact: Default::default(),
+        circumstances: Default::default(),
+        applications: Vec::new(),
+        unchecked: Vec::new(),
+        is_aborted: false,
+        best_confirmation: None,
+        catalogue: Vec::new(),
     }
 }
 
@@ -395,7 +414,7 @@ fn failover() -> Failover {
     let ms = |micros| Some(Millis(micros));
     Failover {
         master: "n1".to_owned(),
-        cause: "crash".to_owned(),
+        cause: FailoverCause::Crash,
         down_at_ms: ms(20_000_000),
         first_pfail_ms: ms(5_102_000),
         first_fail_ms: ms(5_377_000),

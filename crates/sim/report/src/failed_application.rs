@@ -2,7 +2,7 @@
 
 use rcsim_observe::program_failure::ProgramFailure;
 use rcsim_observe::summary::ProgramRun;
-use rcsim_observe::{JudgedFinding, Summary, Verdict};
+use rcsim_observe::{Finding, Summary, Verdict};
 use rcsim_protocol::phrases::{counted, counted_with_commas};
 
 use crate::answer::{self, AnswerRow, TimeDown};
@@ -37,7 +37,7 @@ pub fn headline(run: &Summary) -> Option<String> {
 }
 
 /// The line with which a program has explained its error status, if the finding is about one.
-pub fn in_own_words(run: &Summary, finding: &JudgedFinding) -> Option<String> {
+pub fn in_own_words(run: &Summary, finding: &Finding) -> Option<String> {
     let program = run.programs.iter().find(|it| is_exit_of(finding, it))?;
     let line = format!("{} failed: {}", program.terminal, failures_of(run, program).first()?.line);
     Some(cut(&Secrets::of(run).masked(&line)))
@@ -92,8 +92,8 @@ pub(crate) fn rows(run: &Summary) -> Vec<AnswerRow> {
         TimeDown::NeverServed | TimeDown::Unknown(_) => None,
     });
     parts.extend(crate::ending::remarks(run).clause);
-    parts.extend(answer::lost_data_clause(rcsim_observe::Impact::of(run).lost_data()));
-    let lost = match (run.losses.first(), run.judgement().why_losses_are_unknown()) {
+    parts.extend(answer::lost_data_clause(run.impact.lost_data()));
+    let lost = match (run.losses.first(), run.why_losses_are_unknown()) {
         (Some(first), _) => {
             let count = counted_with_commas(run.losses.len() as u64, "acknowledged write");
             let which = if run.losses.iter().all(|it| it.cause == first.cause) { "" } else { "; the first" };
@@ -106,20 +106,20 @@ pub(crate) fn rows(run: &Summary) -> Vec<AnswerRow> {
     [cluster].into_iter().chain(crate::applications::rows(run)).collect()
 }
 
-fn findings(run: &Summary) -> impl Iterator<Item = &JudgedFinding> {
-    let has_requests = run.judgement().applications().iter().any(|it| !it.requests.all().is_empty());
-    run.judged_findings()
+fn findings(run: &Summary) -> impl Iterator<Item = &Finding> {
+    let has_requests = run.applications.iter().any(|it| !it.requests.all().is_empty());
+    run.findings
         .iter()
         .filter(move |it| it.id == ASSERTION_ID && has_requests || behind_finding(run, it).is_some())
 }
 
-fn is_exit_of(finding: &JudgedFinding, program: &ProgramRun) -> bool {
+fn is_exit_of(finding: &Finding, program: &ProgramRun) -> bool {
     finding.facts.entry.as_ref() == Some(&program.id)
         && program.ended.is_some_and(|end| end.status != 0 && end.at_ns == finding.at_ns)
 }
 
 /// A Rust test prints its own words in front of the report.
-fn own_words(run: &Summary, finding: &JudgedFinding, paint: &dyn Paint) -> Vec<String> {
+fn own_words(run: &Summary, finding: &Finding, paint: &dyn Paint) -> Vec<String> {
     let Some(application) = behind_finding(run, finding) else { return Vec::new() };
     let secrets = Secrets::of(run);
     let at = stamp(finding.at_ns, second_digits(run));

@@ -1,5 +1,6 @@
 //! Describes each failover: who replaced which master, and how long each step took.
 
+use rcsim_observe::FailoverCause;
 use rcsim_observe::summary::{Failover, Millis};
 use rcsim_protocol::SharedSort;
 use rcsim_protocol::phrases::counted_with_commas;
@@ -29,7 +30,8 @@ pub(crate) fn lines(failover: &Failover, digits: usize) -> Vec<String> {
 
 /// `n1 (crash at T+20.000s): n4 took over after 6044 ms, with 2 votes in epoch 7`.
 pub(crate) fn outcome(failover: &Failover, digits: usize) -> String {
-    let cause = if failover.cause == "manual" { "manual failover" } else { &failover.cause };
+    let cause =
+        if failover.cause == FailoverCause::Manual { "manual failover" } else { failover.cause.word() };
     let at = failover.down_at_ms.map(|at| format!(" at {}", stamp(at.0 * 1000, digits))).unwrap_or_default();
     let outcome = match (&failover.winner, failover.back_ms) {
         (Some(winner), _) => {

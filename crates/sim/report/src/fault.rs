@@ -1,8 +1,7 @@
 //! The sentences for faults, with the words of the timeline.
 
-use rcsim_observe::circumstances::Circumstances;
-use rcsim_observe::summary::{FaultLedger, Names};
-use rcsim_observe::{ActionKind, ActionSubject, Summary};
+use rcsim_observe::summary::Names;
+use rcsim_observe::{ActionKind, ActionSubject, FaultExecution, FaultLedger, Summary};
 use rcsim_protocol::phrases::enumerated;
 
 use crate::passwords::without_passwords;
@@ -13,22 +12,24 @@ const LONGEST_COMMAND: usize = 60;
 
 /// The start of a fault: its targets, and its id in the ledger.
 pub(crate) fn started(ledger: Option<&FaultLedger>, number: u32, names: &Names) -> Sentence {
-    let Some((ledger, kind)) = ledger.zip(ledger.and_then(FaultLedger::action_kind)) else {
+    let Some((ledger, kind)) = ledger.and_then(|ledger| Some((ledger, ledger.kind?))) else {
         return say(Symbol::Fault, Interest::Story, "", format!("fault number {number} begins"), "");
     };
-    let targets = names.now_ns.map_or(&ledger.targets[..], |now_ns| names.targets.at(number, ledger, now_ns));
-    if let Some(rest) = of_request_fault(ledger, kind, targets) {
+    let current = names.now_ns.and_then(|now_ns| ledger.execution_at(now_ns));
+    let execution = current.map_or_else(|| ledger.overall(), FaultExecution::clone);
+    let targets = &execution.targets[..];
+    if let Some(rest) = of_request_fault(ledger, kind, &execution) {
         return say(Symbol::Fault, Interest::Story, "", rest, named(ledger)).giving(WhyKind::Fault);
     }
-    let list = targets.join(" ");
+    let list = execution.labels().join(" ");
     let (verb, rest) = kind.story();
     let (verb, rest) = match (kind, &ledger.says) {
-        (ActionKind::Crash, Some(child)) => ("loses", format!("{child} (kill -9)")),
+        _ if ledger.hits_child => ("loses", "its forked child (kill -9)".to_owned()),
         (ActionKind::Command, None) => (verb, "a command from the operator".to_owned()),
         (ActionKind::LoseWrite, _) => {
             (verb, "killed after it has replied, and before it has replicated".to_owned())
         }
-        (ActionKind::Partition, _) => (verb, format!("{rest} between {}", sides(targets))),
+        (ActionKind::Partition, _) => (verb, format!("{rest} between {}", sides(&execution.sides))),
         (_, Some(line)) if is_program(ledger) => (verb, beginning(line)),
         (_, Some(messages)) if verb.is_empty() => (verb, format!("{rest} for {messages}: {list}")),
         (_, None) if verb.is_empty() => (verb, format!("{rest}: {list}")),
@@ -38,7 +39,7 @@ pub(crate) fn started(ledger: Option<&FaultLedger>, number: u32, names: &Names) 
     let interest = if kind == ActionKind::Check { Interest::Detail } else { Interest::Story };
     if !verb.is_empty() && targets.is_empty() && !is_program(ledger) {
         let rest =
-            format!("nothing happens, because no node matches the target of the {} entry", ledger.kind);
+            format!("nothing happens, because no node matches the target of the {} entry", ledger.word());
         return say(Symbol::Fault, interest, "", rest, named(ledger)).giving(why_kind(Some(ledger)));
     }
     let said = say(Symbol::Fault, interest, verb, rest.trim_end_matches(": "), reason(ledger, kind))
@@ -47,51 +48,44 @@ pub(crate) fn started(ledger: Option<&FaultLedger>, number: u32, names: &Names) 
 }
 
 /// The faults that are made for requests, if their targets are not the subject of the sentence.
-fn of_request_fault(ledger: &FaultLedger, kind: ActionKind, targets: &[String]) -> Option<String> {
-    if let Some(obstacle) = obstacle(ledger) {
-        return Some(format!("{} is tried, and given up because {obstacle}", ledger.kind));
+fn of_request_fault(ledger: &FaultLedger, kind: ActionKind, execution: &FaultExecution) -> Option<String> {
+    if let Some(obstacle) = &execution.obstacle {
+        return Some(format!("{} is tried, and given up because {obstacle}", ledger.word()));
     }
     let says = ledger.says.as_deref().unwrap_or_default();
-    Some(match (kind, targets) {
-        (ActionKind::LoseReply, [node, _, host]) => {
+    Some(match (kind, &execution.targets[..]) {
+        (ActionKind::LoseReply, [node, host]) => {
             format!("the reply of {node} to {host} is lost, and the connection is reset")
         }
-        (ActionKind::ResetConnection, [node, _, host]) => {
+        (ActionKind::ResetConnection, [node, host]) => {
             format!("the connection of {host} to {node} is reset")
         }
         (ActionKind::MoveSlot, [from, to]) => format!("{says} moves from {from} to {to}"),
         (ActionKind::LagReplicas, _) => {
-            let sides =
-                targets.split(|it| it == "->").filter(|it| !it.is_empty()).map(|it| enumerated(it, "and"));
+            let sides = execution.sides.iter().filter(|it| !it.is_empty()).map(|it| enumerated(it, "and"));
             format!("replication lags {says} from {}", Vec::from_iter(sides).join(" to "))
         }
         _ => return None,
     })
 }
 
-/// Why a fault in several steps has given up. The released ledger has no field for that.
-pub fn obstacle(ledger: &FaultLedger) -> Option<&str> {
-    ledger.action_kind().filter(|it| it.needs_request() || *it == ActionKind::Failover)?;
-    ledger.says.as_deref()?.split_once("(given up: ")?.1.strip_suffix(')')
-}
-
 /// Whether the end of an entry is that of its effect. A process that gets SIGTERM usually ends before its grace period,
 /// and a promotion stays.
 pub(crate) fn lasts_until_its_end(ledger: &FaultLedger) -> bool {
-    !matches!(ledger.action_kind(), Some(ActionKind::Stop | ActionKind::LoseWrite | ActionKind::Failover))
+    !matches!(ledger.kind, Some(ActionKind::Stop | ActionKind::LoseWrite | ActionKind::Failover))
 }
 
 /// `  [jump 5s, for 6s]`, or nothing.
 pub(crate) fn parameters(run: &Summary, number: u32) -> String {
-    let is_stop = run.faults[number as usize].action_kind() == Some(ActionKind::Stop);
-    let keys = Circumstances::of(run).values.iter().filter_map(|it| it.faults.get(number as usize)).flatten();
+    let is_stop = run.faults[number as usize].kind == Some(ActionKind::Stop);
+    let keys = run.circumstances.values.iter().filter_map(|it| it.faults.get(number as usize)).flatten();
     let parts = Vec::from_iter(keys.map(|(key, value)| format!("{key} {value}")));
     if parts.is_empty() || is_stop { String::new() } else { format!("  [{}]", parts.join(", ")) }
 }
 
-/// The sides of a partition, which the ledger separates with `|`: `[n1, c1] and [n2, n3]`.
-fn sides(targets: &[String]) -> String {
-    let sides = targets.split(|target| target == "|").map(|side| format!("[{}]", side.join(", ")));
+/// The sides of a partition: `[n1, c1] and [n2, n3]`.
+fn sides(sides: &[Vec<String>]) -> String {
+    let sides = sides.iter().map(|side| format!("[{}]", side.join(", ")));
     enumerated(&sides.collect::<Vec<_>>(), "and")
 }
 
@@ -150,25 +144,26 @@ fn by_program(
     let why = ledger.map_or_else(|| format!("fault number {number}"), named);
     let said = say(Symbol::Rest, interest, verb, rest, why).giving(why_kind(ledger));
     match ledger {
-        Some(ledger) => said.of(ledger.targets.clone()),
+        Some(ledger) => said.of(ledger.targets()),
         None => said,
     }
 }
 
 /// The end of a fault.
-pub(crate) fn ended(ledger: Option<&FaultLedger>, number: u32) -> Sentence {
+pub(crate) fn ended(ledger: Option<&FaultLedger>, number: u32, names: &Names) -> Sentence {
+    let ends_now = |execution: &&FaultExecution| names.now_ns.is_none() || execution.end_ns == names.now_ns;
+    let has_given_up =
+        |ledger: &FaultLedger| ledger.executions.iter().filter(ends_now).any(|it| it.obstacle.is_some());
     let rest = match ledger {
         Some(ledger) if is_program(ledger) => "the program ends".to_owned(),
-        Some(ledger) if ledger.action_kind() == Some(ActionKind::Partition) => {
-            "the partition ends".to_owned()
-        }
-        Some(ledger) if ledger.action_kind() == Some(ActionKind::MoveSlot) && obstacle(ledger).is_none() => {
+        Some(ledger) if ledger.kind == Some(ActionKind::Partition) => "the partition ends".to_owned(),
+        Some(ledger) if ledger.kind == Some(ActionKind::MoveSlot) && !has_given_up(ledger) => {
             "the whole slot has moved".to_owned()
         }
-        Some(ledger) if ledger.action_kind().is_some_and(ActionKind::is_fault) => {
-            format!("the {} fault ends", ledger.kind)
+        Some(ledger) if ledger.kind.is_some_and(ActionKind::is_fault) => {
+            format!("the {} fault ends", ledger.word())
         }
-        Some(ledger) => format!("the {} step ends", ledger.kind),
+        Some(ledger) => format!("the {} step ends", ledger.word()),
         None => format!("fault number {number} ends"),
     };
     let why = ledger.map(named).unwrap_or_default();
@@ -185,13 +180,14 @@ mod tests {
 
     #[test]
     fn each_side_of_a_partition_is_a_list() {
-        assert_eq!(sides(&["n1", "c1", "|", "n2", "|", "n3"].map(str::to_owned)), "[n1, c1], [n2] and [n3]");
+        let side = |names: &str| Vec::from_iter(names.split(' ').map(str::to_owned));
+        assert_eq!(sides(&["n1 c1", "n2", "n3"].map(side)), "[n1, c1], [n2] and [n3]");
     }
 
     #[test]
     fn a_fault_without_a_target_strikes_nobody() {
         let mut crash = example::faults().remove(0);
-        crash.targets.clear();
+        crash.executions[0].targets = Default::default();
         let said = started(Some(&crash), 0, &Names::default());
         assert!(said.verb.is_empty() && said.rest.starts_with("nothing happens"), "{}", said.rest);
     }

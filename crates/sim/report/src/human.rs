@@ -4,9 +4,8 @@
 //! Colour never carries information alone: lines of the story have symbols (`!` fault, `^` better, `v` worse, `✗`
 //! violation, `·` others), results have ✓ (satisfied), ✗ (violated) and – (undecided).
 
-use rcsim_observe::circumstances::Circumstances;
-use rcsim_observe::summary::{ExpectationResult, FaultLedger, NodeSummary};
-use rcsim_observe::{BinaryReport, Event, FindingKind, JudgedFinding, Record, Summary};
+use rcsim_observe::summary::{ExpectationResult, NodeSummary};
+use rcsim_observe::{BinaryReport, Event, FaultLedger, Finding, FindingKind, Record, Summary};
 
 use rcsim_protocol::Epoch;
 
@@ -202,7 +201,7 @@ impl RunReport<'_> {
         let crash = binaries::crash_lines(&self.about.binaries, finding, self.has_details());
         lines.extend(crash.into_iter().map(|line| format!("    {line}")));
         if self.has_details() {
-            let other = |other: &&JudgedFinding| format!("    {} {}", stamp(other.at_ns, digits), other.text);
+            let other = |other: &&Finding| format!("    {} {}", stamp(other.at_ns, digits), other.text);
             lines.extend(similar_findings.others.iter().map(other));
         } else if !similar_findings.others.is_empty() {
             lines.push(format!("    and {} more like this (-v shows them)", similar_findings.others.len()));
@@ -225,11 +224,9 @@ impl RunReport<'_> {
         let told = |record: &&Record| match record.event {
             _ if self.level == Some(Interest::Trace) => true,
             Event::ProgramAsked { .. } => false,
-            Event::FaultEnded { fault } => self
-                .summary
-                .faults
-                .get(fault as usize)
-                .is_none_or(|it| !it.started_ns.contains(&record.at_ns)),
+            Event::FaultEnded { fault } => {
+                self.summary.faults.get(fault as usize).is_none_or(|it| !it.started_at(record.at_ns))
+            }
             _ => true,
         };
         let led_by: Vec<Record> = finding.led_by.iter().filter(told).cloned().collect();
@@ -338,7 +335,7 @@ impl RunReport<'_> {
         let all = &self.summary.nodes;
         let shown = if self.has_details() { all.len() } else { all.len().min(NODES_SHOWN) };
         let titles = ["node", "role", "config epoch", "current epoch", "state", "offset", "lag", "slots"];
-        let epochs = &Circumstances::of(self.summary).current_epochs;
+        let epochs = &self.summary.circumstances.current_epochs;
         let mut rows = vec![titles.map(str::to_owned).to_vec()];
         for (index, node) in all[..shown].iter().enumerate() {
             rows.push(node_row(node, epochs.get(index).copied().flatten()));
@@ -424,9 +421,9 @@ impl RunReport<'_> {
 
 /// The average traffic of a node on the cluster bus, to be appended to a line; empty if there was none.
 pub(crate) fn bus_traffic(run: &Summary) -> String {
-    let nodes = run.nodes.len() - Circumstances::of(run).standalone_servers.len();
+    let nodes = run.nodes.len() - run.names.standalone_servers.len();
     let node_ns = u128::from(run.sim_ns) * nodes as u128;
-    let bytes = u128::from(Circumstances::of(run).bus_bytes);
+    let bytes = u128::from(run.circumstances.bus_bytes);
     match (bytes * 1_000_000_000).checked_div(node_ns) {
         None | Some(0) => String::new(),
         Some(rate) => {
@@ -467,10 +464,10 @@ fn had_effect(fault: &FaultLedger) -> Option<bool> {
 }
 
 fn fault_row(fault: &FaultLedger, digits: usize) -> Vec<String> {
-    let began = match fault.started_ns.as_slice() {
+    let began = match fault.executions.as_slice() {
         [] => "never began".to_owned(),
-        [once] => stamp(*once, digits),
-        [first, ..] => format!("{} and {} more", stamp(*first, digits), fault.started_ns.len() - 1),
+        [once] => stamp(once.start_ns, digits),
+        [first, later @ ..] => format!("{} and {} more", stamp(first.start_ns, digits), later.len()),
     };
     let counts = fault.effect.iter().filter(|(_, count)| **count > 0);
     let effect = match fault.fired() {
@@ -478,7 +475,7 @@ fn fault_row(fault: &FaultLedger, digits: usize) -> Vec<String> {
         false => "no effect".to_owned(),
     };
     let mark = judgement(had_effect(fault)).0.to_owned();
-    vec![mark, fault.id.clone(), fault.kind.clone(), listed(&fault.targets), began, effect]
+    vec![mark, fault.id.clone(), fault.word().to_owned(), listed(&fault.overall().labels()), began, effect]
 }
 
 /// The alignment of the columns of [`node_row`].
@@ -496,7 +493,7 @@ const NODE_COLUMNS: [Align; 8] = [
 fn node_row(node: &NodeSummary, current_epoch: Option<Epoch>) -> Vec<String> {
     let role = match &node.master {
         Some(master) => format!("{} of {master}", node.role),
-        None => node.role.to_owned(),
+        None => node.role.to_string(),
     };
     let slots = match node.slots.len() {
         0 => "–".to_owned(),
@@ -509,7 +506,7 @@ fn node_row(node: &NodeSummary, current_epoch: Option<Epoch>) -> Vec<String> {
     // A node without a process has no view, although the summary has default values for it.
     let has_view = node.offset.is_some();
     let config_epoch = if has_view { node.config_epoch.to_string() } else { dash() };
-    let state = if has_view { node.state.to_owned() } else { dash() };
+    let state = if has_view { node.state.to_string() } else { dash() };
     vec![node.name.clone(), role, config_epoch, current_epoch, state, offset, lag, slots]
 }
 

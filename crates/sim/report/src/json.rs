@@ -4,8 +4,8 @@
 //! parsers lose precision in large integers. Times are milliseconds since the start of the run, with up to three
 //! decimals. Stages that were not reached are `null`. Slots are ranges as in CLUSTER NODES (`"0-5460"`).
 
-use rcsim_observe::summary::{ExpectationResult, Failover, FaultLedger, Millis, NodeSummary, ProgramRun};
-use rcsim_observe::{BinaryReport, Finding, Names, Summary};
+use rcsim_observe::summary::{ExpectationResult, Failover, Millis, NodeSummary, ProgramRun};
+use rcsim_observe::{BinaryReport, FaultLedger, Finding, Names, Summary};
 use serde_json::{Value, json};
 
 use crate::attributions::attributions_json;
@@ -62,7 +62,7 @@ pub fn to_json(summary: &Summary, binaries: &BinaryReport, wall_ms: f64) -> Valu
         "attributions": attributions_json(summary),
         "answer": crate::answer::to_json(summary),
     });
-    if !summary.judgement().applications().is_empty() {
+    if !summary.applications.is_empty() {
         object["applications"] = crate::applications::json(summary);
     }
     crate::verdict::Warning::add_json(summary, &mut object);
@@ -97,7 +97,7 @@ pub fn finding(finding: &Finding, names: &Names) -> Value {
 }
 
 fn fault(fault: &FaultLedger) -> Value {
-    json!({ "id": fault.id, "kind": fault.kind, "fired": fault.fired(), "effect": fault.effect })
+    json!({ "id": fault.id, "kind": fault.word(), "fired": fault.fired(), "effect": fault.effect })
 }
 
 fn program(program: &ProgramRun) -> Value {
@@ -116,7 +116,7 @@ fn failover(failover: &Failover) -> Value {
     let stage = |at: Option<Millis>| at.map_or(Value::Null, millis_json);
     json!({
         "master": failover.master,
-        "cause": failover.cause,
+        "cause": failover.cause.word(),
         "down_at_ms": stage(failover.down_at_ms),
         "first_pfail_ms": stage(failover.first_pfail_ms),
         "first_fail_ms": stage(failover.first_fail_ms),
@@ -135,10 +135,10 @@ fn failover(failover: &Failover) -> Value {
 fn node(node: &NodeSummary) -> Value {
     json!({
         "name": node.name,
-        "role": node.role,
+        "role": node.role.word(),
         "config_epoch": node.config_epoch.0,
         "slots": node.slots.to_string(),
-        "state": node.state,
+        "state": node.state.word(),
         "master": node.master,
         "offset": node.offset.map(|offset| offset.0),
         "lag": node.lag,

@@ -3,10 +3,10 @@
 use std::cmp::Reverse;
 use std::ops::Range;
 
-use rcsim_observe::circumstances::{Block, BlockCause, Circumstances};
+use rcsim_observe::circumstances::{Block, BlockCause};
 use rcsim_observe::impact::DownCause;
 use rcsim_observe::summary::Millis;
-use rcsim_observe::{Impact, Place, Summary};
+use rcsim_observe::{Place, Summary};
 use rcsim_protocol::SharedSort;
 use serde_json::{Value, json};
 
@@ -28,7 +28,7 @@ pub(crate) fn rows(run: &Summary) -> impl Iterator<Item = AnswerRow> {
 
 /// First what kept masters down, or else what blocked the nodes at which requests failed; then other long operations.
 fn blocked(run: &Summary) -> Option<AnswerRow> {
-    let downtimes = Impact::of(run).downtimes.iter();
+    let downtimes = run.impact.downtimes.iter();
     let phases = downtimes.flat_map(|it| it.shards.iter().flat_map(|shard| shard.phases(it.until_ns)));
     let mut harms: Vec<(Option<Place>, Range<u64>)> =
         phases.filter(|it| it.cause == DownCause::Blocked).map(|it| (it.master, it.ns)).collect();
@@ -77,7 +77,7 @@ fn loading(run: &Summary) -> Option<AnswerRow> {
 }
 
 fn long_loads(run: &Summary) -> impl Iterator<Item = &(Place, Range<u64>)> {
-    Circumstances::of(run).loads.iter().filter(|(_, ns)| ns.start + LONG_NS <= ns.end)
+    run.circumstances.loads.iter().filter(|(_, ns)| ns.start + LONG_NS <= ns.end)
 }
 
 /// The name in JSON of an operation on the data.
@@ -94,7 +94,7 @@ fn operation_name(cause: BlockCause) -> Option<&'static str> {
 
 /// The value of the key `long_operations`.
 pub(crate) fn json(run: &Summary) -> Value {
-    let blocks = Circumstances::of(run).blocks.iter().filter(|(_, block)| block.longest_ns >= LONG_NS);
+    let blocks = run.circumstances.blocks.iter().filter(|(_, block)| block.longest_ns >= LONG_NS);
     let mut all: Vec<_> = blocks
         .filter_map(|(place, it)| {
             Some((it.from_ns, it.until_ns, *place, operation_name(cause_of(run, *place, it)?)?))

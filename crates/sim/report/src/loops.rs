@@ -109,9 +109,8 @@ impl Loop {
     fn repeats_by_itself(&self, run: History<'_>) -> bool {
         self.rounds.windows(2).any(|pair| {
             let between = run.records[pair[0]].at_ns + 1..=run.records[pair[1]].at_ns;
-            let mut faults =
-                run.faults.iter().filter(|it| it.action_kind().is_some_and(|kind| kind.is_fault()));
-            !faults.any(|fault| fault.started_ns.iter().any(|at_ns| between.contains(at_ns)))
+            let mut faults = run.faults.iter().filter(|it| it.kind.is_some_and(|kind| kind.is_fault()));
+            !faults.any(|fault| fault.starts_ns().any(|at_ns| between.contains(&at_ns)))
         })
     }
 }

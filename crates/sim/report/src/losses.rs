@@ -44,7 +44,7 @@ fn group_lines(
     let fate = match last.is_removal {
         true => format!("was undone on {owner}"),
         // An application may have written the key again since.
-        false if run.judgement().application(last.client).is_some() => {
+        false if run.application(last.client).is_some() => {
             format!("was missing on {owner} at {}", stamp(last.noticed_ns.max(last.acknowledged_ns), digits))
         }
         false => format!("is missing on {owner}"),
@@ -60,7 +60,7 @@ fn group_lines(
 
 /// A lost write in words: `the write to the key app:14 (SET, value 68)`.
 pub fn described(loss: &Loss, run: &Summary) -> String {
-    if let Some(application) = run.judgement().application(loss.client) {
+    if let Some(application) = run.application(loss.client) {
         return format!("the write of {} to the key {} ({})", application.name, loss.key, command(loss));
     }
     let field = loss.field.as_ref().map(|field| format!(", field {field}")).unwrap_or_default();
@@ -69,7 +69,7 @@ pub fn described(loss: &Loss, run: &Summary) -> String {
 
 /// The first write that an application has lost, which its author will look for in the code.
 pub(crate) fn of_application(run: &Summary) -> Option<String> {
-    let loss = run.losses.iter().find(|loss| run.judgement().application(loss.client).is_some())?;
+    let loss = run.losses.iter().find(|loss| run.application(loss.client).is_some())?;
     let at = stamp(loss.noticed_ns, second_digits(run));
     Some(format!("{} was missing on {} at {at}", described(loss, run), run.names.place(loss.owner)))
 }
@@ -100,7 +100,7 @@ pub(crate) fn json(loss: &Loss, run: &Summary) -> Value {
         "client": names.client(loss.client),
         "key": &*loss.key,
         "command": command(loss),
-        "value": run.judgement().application(loss.client).is_none().then_some(loss.value),
+        "value": run.application(loss.client).is_none().then_some(loss.value),
         "acknowledged_by": loss.acknowledged_by.map(|place| names.place(place)),
         "acknowledged_ms": millis_json(Millis::from_ns(loss.acknowledged_ns)),
         "replicas": loss.replicas,

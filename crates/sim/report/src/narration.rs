@@ -5,12 +5,11 @@
 //! than three times, the repetitions are counted. Slots that are migrated one after the other are combined
 //! (`slot_batches`). With [`Interest::Trace`] every record has its own line.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use rcsim_observe::summary::FaultLedger;
-use rcsim_observe::{Event, JudgedFinding, Names, Place, Record, Summary};
-use rcsim_protocol::SharedSort;
+use rcsim_observe::{Event, FaultLedger, Finding, Names, Place, Record, Summary};
 use rcsim_protocol::phrases::enumerated;
+use rcsim_protocol::{Gather, SharedSort};
 
 use crate::client_failures;
 use crate::ending::{Remarks, remarks};
@@ -142,10 +141,10 @@ pub fn narrate(records: &[Record], names: &Names, faults: &[FaultLedger], level:
     let mut batches = SlotBatches::default();
     let mut recent = RecentLines::default();
     let mut forgotten = Forgotten::default();
-    let ends_ns = fault_ends_ns(records);
+    let recorded_ends = recorded_ends(records);
     let mut starts_ns = BTreeMap::new();
     let names = &mut names.clone();
-    for (index, record) in records.iter().enumerate() {
+    for record in records {
         match record.event {
             Event::FaultStarted { fault } => _ = starts_ns.insert(fault, record.at_ns),
             Event::Judged { .. } => continue,
@@ -165,9 +164,13 @@ pub fn narrate(records: &[Record], names: &Names, faults: &[FaultLedger], level:
             continue;
         }
         if let Event::FaultStarted { fault } = record.event
-            && faults.get(fault as usize).is_none_or(crate::fault::lasts_until_its_end)
+            && let Some(ledger) = faults.get(fault as usize)
+            && crate::fault::lasts_until_its_end(ledger)
         {
-            said.why.push_str(&how_long(record.at_ns, ends_ns.get(&index).copied()));
+            // A story that stops before the end of a fault does not give its length away.
+            let end_ns = ledger.execution_at(record.at_ns).and_then(|execution| execution.end_ns);
+            let told_end_ns = end_ns.filter(|end_ns| recorded_ends.contains(&(fault, *end_ns)));
+            said.why.push_str(&how_long(record.at_ns, told_end_ns));
         }
         let who = subjects(record, &said, names);
         let line = StoryLine { at_ns: record.at_ns, last_ns: record.at_ns, who, sentence: said, again: 0 };
@@ -186,7 +189,7 @@ pub(crate) fn told(summary: &Summary, level: Interest) -> Vec<StoryLine> {
 
 pub(crate) fn told_from(records: &[Record], summary: &Summary, level: Interest) -> Vec<StoryLine> {
     let is_told = |record: &&Record| !crate::applications::replaces(record, summary);
-    let has_applications = level < Interest::Trace && !summary.judgement().applications().is_empty();
+    let has_applications = level < Interest::Trace && !summary.applications.is_empty();
     let fewer = has_applications.then(|| Vec::from_iter(records.iter().filter(is_told).cloned()));
     let mut lines = narrate(fewer.as_deref().unwrap_or(records), &summary.names, &summary.faults, level);
     lines.extend(client_failures::story(summary));
@@ -209,7 +212,7 @@ pub(crate) fn short_story(summary: &Summary) -> Vec<StoryLine> {
 }
 
 fn with_results(mut lines: Vec<StoryLine>, summary: &Summary) -> Vec<StoryLine> {
-    lines.extend(summary.judged_findings().iter().map(|finding| finding_line(summary, finding)));
+    lines.extend(summary.findings.iter().map(|finding| finding_line(summary, finding)));
     lines.shared_sort_by_key(|line| line.at_ns);
     lines.extend(last_line(summary));
     lines
@@ -228,7 +231,7 @@ fn last_line(summary: &Summary) -> Option<StoryLine> {
     Some(StoryLine { at_ns: end_ns, last_ns: end_ns, who: vec![WORLD.to_owned()], sentence, again: 0 })
 }
 
-pub(crate) fn finding_line(run: &Summary, finding: &JudgedFinding) -> StoryLine {
+pub(crate) fn finding_line(run: &Summary, finding: &Finding) -> StoryLine {
     let mut who: Vec<String> = match finding.places.is_empty() {
         true => vec![WORLD.to_owned()],
         false => finding.places.iter().map(|place| run.names.place(*place)).collect(),
@@ -266,18 +269,13 @@ fn is_over_at_once(record: &Record, starts_ns: &BTreeMap<u32, u64>) -> bool {
     matches!(record.event, Event::FaultEnded { fault } if starts_ns.get(&fault) == Some(&record.at_ns))
 }
 
-/// For the index of each record that starts a fault, the time of that fault's next end, if it has one.
-pub fn fault_ends_ns(records: &[Record]) -> BTreeMap<usize, u64> {
-    let mut next_ns = BTreeMap::new();
-    let mut ends_ns = BTreeMap::new();
-    for (index, record) in records.iter().enumerate().rev() {
-        match record.event {
-            Event::FaultEnded { fault } => _ = next_ns.insert(fault, record.at_ns),
-            Event::FaultStarted { fault } => ends_ns.extend(next_ns.get(&fault).map(|at_ns| (index, *at_ns))),
-            _ => {}
-        }
-    }
-    ends_ns
+/// The number and the time of each fault that ends in these records.
+fn recorded_ends(records: &[Record]) -> BTreeSet<(u32, u64)> {
+    let ends = records.iter().filter_map(|record| match record.event {
+        Event::FaultEnded { fault } => Some((fault, record.at_ns)),
+        _ => None,
+    });
+    ends.gather()
 }
 
 /// The duration of a fault, if its end is recorded: `, for 6s`.

@@ -6,8 +6,8 @@
 
 use std::io::{self, Write};
 
-use rcsim_observe::summary::{FaultLedger, Millis};
-use rcsim_observe::{BinaryReport, Event, Names, Record, Summary};
+use rcsim_observe::summary::Millis;
+use rcsim_observe::{BinaryReport, Event, FaultLedger, Names, Record, Summary};
 use serde_json::{Map, Value};
 
 use crate::fields::fields;
@@ -50,7 +50,7 @@ pub fn write_ndjson(
 /// # Errors
 /// The sink cannot be written.
 pub fn write_events(sink: &mut dyn Write, summary: &Summary) -> io::Result<()> {
-    for record in summary.event_records() {
+    for record in &summary.records {
         writeln!(sink, "{}", record_to_json(record, summary))?;
     }
     Ok(())
@@ -68,7 +68,7 @@ mod tests {
         write_ndjson(&mut bytes, &summary, &BinaryReport::default(), 1.0).expect("a vector takes everything");
         let text = String::from_utf8(bytes).expect("JSON is text");
         let lines: Vec<&str> = text.lines().collect();
-        assert_eq!(lines.len(), summary.event_records().len() + 1);
+        assert_eq!(lines.len(), summary.records.len() + 1);
         assert_eq!(lines[0], r#"{"at_ms":20000,"node":null,"event":"fault-started","fault":"crash-1"}"#);
         assert_eq!(lines[2], r#"{"at_ms":25102,"node":"n2","event":"pfail","subject":"n1"}"#);
         assert_eq!(

@@ -61,9 +61,7 @@ pub(crate) fn short_sections(summary: &Summary, room: usize, paint: &dyn Paint) 
     if transcripts.iter().map(|lines| lines.len() + 1).sum::<usize>() <= room {
         return transcripts;
     }
-    let is_users = |program: &ProgramRun| {
-        summary.judgement().applications().iter().any(|it| it.name == program.terminal)
-    };
+    let is_users = |program: &ProgramRun| summary.applications.iter().any(|it| it.name == program.terminal);
     let failed = programs.iter().position(|program| !succeeded(program));
     let only = (programs.len() == 1).then_some(0);
     let Some(shown) = failed.or_else(|| programs.iter().rposition(is_users)).or(only) else {

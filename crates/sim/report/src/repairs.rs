@@ -2,7 +2,7 @@
 
 use rcsim_observe::impact::{Repair, RepairStep};
 use rcsim_observe::summary::Millis;
-use rcsim_observe::{Impact, Names, Place, Summary};
+use rcsim_observe::{Names, Place, Summary};
 use rcsim_protocol::phrases::counted_with_commas;
 use serde_json::{Value, json};
 
@@ -14,7 +14,7 @@ use crate::time::{millis_json, rounded};
 pub fn next_steps(run: &Summary) -> Vec<String> {
     let sentence =
         |(index, repair)| format!("{}{}", if index > 0 { "or " } else { "" }, in_words(repair, run));
-    Impact::of(run).repairs.iter().flatten().enumerate().map(sentence).collect()
+    run.impact.repairs.iter().flatten().enumerate().map(sentence).collect()
 }
 
 fn in_words(repair: &Repair, run: &Summary) -> String {
@@ -28,14 +28,14 @@ fn in_words(repair: &Repair, run: &Summary) -> String {
             format!(", but lost {data} and {}", counted_with_commas(count, noun))
         }
         _ if repair.lost_data.keys > 0 => format!(", but lost {data}"),
-        None if Impact::of(run).has_data_set => {
+        None if run.impact.has_data_set => {
             ", and cost no key of the data set; lost writes were not measured".to_owned()
         }
         Some(0) => format!(", and lost no {noun}"),
         Some(count) => format!(", but lost {}", counted_with_commas(count, noun)),
         None => "; lost writes were not measured".to_owned(),
     };
-    let closes_slots = !Impact::of(run).open_slots.is_empty()
+    let closes_slots = !run.impact.open_slots.is_empty()
         && repair.steps.iter().any(|(_, step)| matches!(step, RepairStep::Fix(..)));
     let limit = if closes_slots { "; this closes open slots, but does not continue a reshard" } else { "" };
     format!("{steps}: a copy of this run then recovered within {}{loss}{limit}", rounded(repair.took_ns))
@@ -68,9 +68,9 @@ pub(crate) fn json(run: &Summary) -> Value {
             "steps": repair.steps.iter().map(step).collect::<Value>(),
             "took_ms": millis(repair.took_ns),
             "lost_writes": repair.lost_writes,
-            "lost_data_keys": Impact::of(run).lost_client_keys.map(|_| repair.lost_data.keys),
+            "lost_data_keys": run.impact.lost_client_keys.map(|_| repair.lost_data.keys),
             "text": in_words(repair, run),
         })
     };
-    Impact::of(run).repairs.as_ref().map(|repairs| repairs.iter().map(repair).collect::<Value>()).into()
+    run.impact.repairs.as_ref().map(|repairs| repairs.iter().map(repair).collect::<Value>()).into()
 }

@@ -52,7 +52,7 @@ impl<'a> RunRequests<'a> {
     /// Those of a run.
     pub fn of(run: &'a Summary) -> RunRequests<'a> {
         let mut connections = BTreeMap::new();
-        for application in run.judgement().applications() {
+        for application in &run.applications {
             for request in application.requests.all() {
                 let next = (connections.len() as u64 + 1, false);
                 connections.entry((application.client, request.connection)).or_insert(next).1 |=
@@ -64,7 +64,7 @@ impl<'a> RunRequests<'a> {
 
     /// In the order in which they were sent.
     pub fn all(&self) -> Vec<ShownRequest<'_>> {
-        let mut all = Vec::from_iter(self.run.judgement().applications().iter().flat_map(|application| {
+        let mut all = Vec::from_iter(self.run.applications.iter().flat_map(|application| {
             application.requests.all().iter().map(move |logged| ShownRequest {
                 of: self,
                 application,
@@ -95,7 +95,7 @@ impl<'a> RunRequests<'a> {
 
     /// A sentence for each application whose record has dropped requests.
     pub fn omissions(&self) -> Vec<String> {
-        let cut = self.run.judgement().applications().iter().filter(|it| it.requests.forgotten() > 0);
+        let cut = self.run.applications.iter().filter(|it| it.requests.forgotten() > 0);
         Vec::from_iter(cut.map(|it| {
             format!(
                 "the record lacks the first {} of {}",
@@ -108,7 +108,7 @@ impl<'a> RunRequests<'a> {
     /// The line of one of the run's requests, as an excerpt has it.
     pub fn line_of(&self, application: &Application, logged: &LoggedRequest) -> String {
         let line = ShownRequest { of: self, application, logged }.line(words::SHORT, None);
-        let is_alone = self.run.judgement().applications().len() == 1;
+        let is_alone = self.run.applications.len() == 1;
         in_line(&if is_alone { line } else { format!("{} {line}", application.name) }).into_owned()
     }
 
@@ -197,7 +197,7 @@ impl ShownRequest<'_> {
         let keys = (0..u32::BITS)
             .zip(words.iter().flatten())
             .filter(|(index, _)| logged.key_words >> index & 1 == 1);
-        let is_loss_known = logged.is_lost || run.judgement().why_losses_are_unknown().is_none();
+        let is_loss_known = logged.is_lost || run.why_losses_are_unknown().is_none();
         json!({
             "host": self.application.name,
             "number": logged.number,

@@ -76,10 +76,10 @@ mod tests {
     #[test]
     fn similar_findings_are_one_that_leads_to_the_first() {
         let mut run = example::summary();
-        let first = run.judged_findings()[0].clone();
+        let first = run.findings[0].clone();
         let mut other = first.clone();
         other.facts.case = "another".to_owned();
-        run.set_findings(vec![other, first.clone(), first]);
+        run.findings = vec![other, first.clone(), first];
         let results = results(&run, &BinaryReport::default(), u64::MAX);
         let last = results["findings"].as_array().and_then(|findings| findings.last()).expect("findings");
         assert_eq!(last["number"], 1);

@@ -2,7 +2,7 @@
 
 use std::ops::{Deref, Range};
 
-use rcsim_observe::{Event, Place, Record, Summary};
+use rcsim_observe::{Event, NodeStatus, Place, Record, Summary};
 use rcsim_protocol::NodeIx;
 
 /// The roles that an observer has noted during a run.
@@ -113,7 +113,7 @@ fn at_the_end(run: History<'_>, place: Place) -> Role {
                 |(_, place): &(_, Option<Place>)| place.is_some_and(|it| run.names.place(it) == *master);
             Role::Replica(run.names.nodes.iter().rposition(is_it).map(|index| NodeIx(index as u32)))
         }
-        None if node.role == "master" => Role::Master,
+        None if node.role == NodeStatus::Master => Role::Master,
         None => Role::Unknown,
     }
 }

@@ -15,7 +15,6 @@ use std::borrow::Cow;
 use std::ops::Range;
 
 use rcsim_observe::Summary;
-use rcsim_observe::circumstances::Circumstances;
 use rcsim_observe::request::CUT_MARK;
 use rcsim_protocol::SharedSort;
 use rcsim_protocol::arguments::percent_decoded;
@@ -60,7 +59,7 @@ impl Secrets {
     /// Those of a run's programs, and of the command. A run has only the names of its variables, so the values are
     /// read from the environment.
     pub fn of(run: &Summary) -> Secrets {
-        let values = Circumstances::of(run).inherited_variables.iter().filter_map(std::env::var_os);
+        let values = run.circumstances.inherited_variables.iter().filter_map(std::env::var_os);
         let mut secrets = outgoing::secrets();
         secrets.add_values(&Vec::from_iter(values.map(|it| it.into_encoded_bytes())));
         secrets

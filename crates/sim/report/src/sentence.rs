@@ -17,8 +17,7 @@ mod replication;
 mod slots;
 
 use rcsim_observe::event::Topic;
-use rcsim_observe::summary::FaultLedger;
-use rcsim_observe::{Event, Names};
+use rcsim_observe::{Event, FaultLedger, Names};
 
 use crate::paint::Style;
 pub(crate) use operations::zone_risk;

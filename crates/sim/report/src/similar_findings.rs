@@ -7,7 +7,7 @@
 
 use std::collections::BTreeMap;
 
-use rcsim_observe::{JudgedFinding, Names, Place, Summary};
+use rcsim_observe::{Finding, Names, Place, Summary};
 use rcsim_protocol::SharedSort;
 
 const NAME: &str = "N";
@@ -17,10 +17,10 @@ const AROUND_CRASH: [&str; 2] = ["N crashed: ", "."];
 
 /// Similar findings, in order of time.
 pub(crate) struct SimilarFindings<'a> {
-    pub(crate) first: &'a JudgedFinding,
+    pub(crate) first: &'a Finding,
     /// The index of the first one among the findings of the run.
     pub(crate) first_index: usize,
-    pub(crate) others: Vec<&'a JudgedFinding>,
+    pub(crate) others: Vec<&'a Finding>,
 }
 
 impl SimilarFindings<'_> {
@@ -43,7 +43,7 @@ impl SimilarFindings<'_> {
 pub(crate) fn similar_findings(run: &Summary) -> Vec<SimilarFindings<'_>> {
     let mut groups: Vec<SimilarFindings<'_>> = Vec::new();
     let mut known: BTreeMap<_, usize> = BTreeMap::new();
-    for (first_index, finding) in run.judged_findings().iter().enumerate() {
+    for (first_index, finding) in run.findings.iter().enumerate() {
         let kind = (&finding.id, finding.known_as, case_of(run, finding));
         match known.get(&kind) {
             Some(index) => groups[*index].others.push(finding),
@@ -57,7 +57,7 @@ pub(crate) fn similar_findings(run: &Summary) -> Vec<SimilarFindings<'_>> {
 }
 
 /// The key by which a finding is grouped with others of its id, in one run and across runs.
-pub fn case_of(run: &Summary, finding: &JudgedFinding) -> String {
+pub fn case_of(run: &Summary, finding: &Finding) -> String {
     match &finding.facts.crash {
         // The signature of a crash has no details of the run, and its line number tells two assertions apart.
         Some(signature) => AROUND_CRASH.join(signature),
@@ -221,9 +221,10 @@ mod tests {
             finding("Slot 9 belongs to n2.", &[1, 3], None),
             finding("Slot 9 belongs to n2.", &[1], Some("SL-04")),
         ];
-        let mut findings = findings.map(JudgedFinding::without_facts);
-        findings.iter_mut().for_each(|judged| judged.finding.text.clear());
-        run.set_findings(findings.into());
+        run.findings = findings.into();
+        for finding in &mut run.findings {
+            finding.facts.case = std::mem::take(&mut finding.text);
+        }
         let groups = similar_findings(&run);
         let counts: Vec<usize> = groups.iter().map(SimilarFindings::count).collect();
         assert_eq!(counts, [2, 1, 1]);

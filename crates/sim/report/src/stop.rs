@@ -4,7 +4,7 @@ use std::ops::RangeInclusive;
 
 use rcsim_observe::reason::Arrival;
 use rcsim_observe::summary::ProgramRun;
-use rcsim_observe::{ActionKind, Event, EventKind, JudgedFinding, Record, Summary};
+use rcsim_observe::{ActionKind, Event, EventKind, Finding, Record, Summary};
 use rcsim_protocol::SharedSort;
 
 use crate::fitted::{fitted, wrap};
@@ -102,18 +102,15 @@ impl LessonSection<'_> {
             return false;
         };
         let Some(entry) = self.run.faults.get(fault as usize) else { return false };
-        let has_no_end = entry.started_ns.contains(&record.at_ns)
-            || matches!(
-                entry.action_kind(),
-                Some(ActionKind::Pause | ActionKind::Command | ActionKind::Session)
-            );
+        let has_no_end = entry.started_at(record.at_ns)
+            || matches!(entry.kind, Some(ActionKind::Pause | ActionKind::Command | ActionKind::Session));
         (is_end && has_no_end) || self.ended().any(|program| program.id == entry.id)
     }
 
     /// The findings in this part of the run.
-    fn findings(&self) -> impl Iterator<Item = &JudgedFinding> {
+    fn findings(&self) -> impl Iterator<Item = &Finding> {
         let span = self.span();
-        self.run.judged_findings().iter().filter(move |finding| span.contains(&finding.at_ns))
+        self.run.findings.iter().filter(move |finding| span.contains(&finding.at_ns))
     }
 
     fn span(&self) -> RangeInclusive<u64> {

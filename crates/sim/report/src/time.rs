@@ -14,7 +14,7 @@ pub fn stamp(at_ns: u64, digits: usize) -> String {
 
 /// The number of digits for the seconds in a report. The quiet time at the end, in which the recovery is judged, adds none.
 pub fn second_digits(run: &Summary) -> usize {
-    let last_ns = run.event_records().last().map(|it| it.at_ns).max(run.findings.last().map(|it| it.at_ns));
+    let last_ns = run.records.last().map(|it| it.at_ns).max(run.findings.last().map(|it| it.at_ns));
     digits_for(last_ns.unwrap_or_default())
 }
 

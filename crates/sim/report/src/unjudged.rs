@@ -1,6 +1,6 @@
 //! The invariants that a run did not judge, in words and as JSON.
 
-use rcsim_observe::{Impact, InvariantOutcome, Summary, Unjudged, Verdict};
+use rcsim_observe::{InvariantOutcome, Summary, Unjudged, Verdict};
 use rcsim_protocol::phrases::{agreeing, enumerated};
 use serde_json::{Value, json};
 
@@ -100,13 +100,13 @@ pub(crate) fn next_step(run: &Summary) -> Option<String> {
     const STEP: &str =
         "next: to judge the rest, leave out `until`, add `\"end\": \"judged\"`, or give a later `--until`";
     let unjudged = &run.judgement().unjudged;
-    if let Some(at_ns) = Impact::of(run).judged_by_ns
+    if let Some(at_ns) = run.impact.judged_by_ns
         && !unjudged.is_empty()
     {
         return Some(format!("{STEP}: a copy of this run needed {}s in all", at_ns.div_ceil(1_000_000_000)));
     }
     // More time is of no use to a run that reached another limit.
-    let lacked_time = |it: &Unjudged| it.missing_ns.is_some() && !run.details().is_aborted;
+    let lacked_time = |it: &Unjudged| it.missing_ns.is_some() && !run.is_aborted;
     (run.verdict != Verdict::Unknown && unjudged.iter().any(lacked_time)).then(|| STEP.to_owned())
 }
 
@@ -167,7 +167,7 @@ mod tests {
     #[test]
     fn json_has_the_outcome_of_each_invariant() {
         let mut run = example::with_unjudged("S3:a L1:b");
-        run.set_findings(example::summary().judged_findings().to_vec());
+        run.findings = example::summary().findings.to_vec();
         assert_eq!(
             outcomes_json(&run),
             json!([

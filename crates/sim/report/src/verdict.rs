@@ -12,7 +12,7 @@ mod warnings;
 
 use std::collections::BTreeMap;
 
-use rcsim_observe::{BinaryReport, Event, FindingKind, Impact, LossCause, Summary, Verdict};
+use rcsim_observe::{BinaryReport, Event, FindingKind, LossCause, Summary, Verdict};
 use rcsim_protocol::phrases::{enumerated, with_commas};
 
 use crate::applications::{WHY_RUNS_DIFFER, untested};
@@ -79,7 +79,7 @@ impl VerdictText {
         let ending = remarks(run);
         let membership = Membership::of(run);
         let idle = idle_faults::of(run);
-        let mut concerns: Vec<String> = crate::answer::lost_data_clause(Impact::of(run).lost_data())
+        let mut concerns: Vec<String> = crate::answer::lost_data_clause(run.impact.lost_data())
             .into_iter()
             .chain(lost_writes(run))
             .collect();
@@ -100,9 +100,7 @@ impl VerdictText {
                 .push("run `rcsim explain` with `--lost-writes` to see how the writes were lost".to_owned());
         }
         match run.verdict {
-            Verdict::Nondeterministic
-                if run.judgement().applications().iter().any(|it| it.files_read.is_some()) =>
-            {
+            Verdict::Nondeterministic if run.applications.iter().any(|it| it.files_read.is_some()) => {
                 steps.push(WHY_RUNS_DIFFER.to_owned());
             }
             Verdict::Vacuous if untested(run).is_some() && idle.is_empty() => steps.push(
@@ -192,7 +190,7 @@ impl VerdictText {
         if self.verdict != Verdict::Passed {
             return self.reason.clone();
         }
-        let mut harms = Vec::from_iter(crate::answer::lost_data_clause(Impact::of(run).lost_data()));
+        let mut harms = Vec::from_iter(crate::answer::lost_data_clause(run.impact.lost_data()));
         harms.extend(lost_writes_in_words(run.losses.len() as u64));
         harms.extend(remarks(run).headline);
         let is_unexpected = !harms.is_empty() && run.expectations.is_empty();
@@ -295,8 +293,7 @@ fn has_undecided_expectation(run: &Summary) -> bool {
 }
 
 fn lost_writes(run: &Summary) -> Option<String> {
-    let judgement = run.judgement();
-    let unknown = if judgement.applications().is_empty() { None } else { judgement.why_losses_are_unknown() };
+    let unknown = if run.applications.is_empty() { None } else { run.why_losses_are_unknown() };
     let lost = lost_writes_in_words(run.losses.len() as u64).map(|lost| lost + durability_note(run));
     lost.or_else(|| Some(format!("lost writes were not judged, because {}", unknown?)))
 }
@@ -355,7 +352,7 @@ mod tests {
     fn redis_is_not_said_to_allow_a_loss_that_it_must_prevent() {
         let mut run = example::summary();
         assert_eq!(lost_writes(&run).as_deref(), Some("1 acknowledged write was lost"), "after S3");
-        run.set_findings(Vec::new());
+        run.findings = Vec::new();
         assert_eq!(
             lost_writes(&run).as_deref(),
             Some("1 acknowledged write was lost (Redis does not guarantee durability in this case)")

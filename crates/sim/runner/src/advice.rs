@@ -8,7 +8,7 @@ mod slower_disk;
 
 use std::cell::Cell;
 
-use rcsim_observe::impact::{DownCause, Impact, TrialCost, TriedChange};
+use rcsim_observe::impact::{DownCause, TrialCost, TriedChange};
 use rcsim_observe::summary::{Summary, Verdict};
 use rcsim_protocol::{SharedSort, SlotSet};
 use rcsim_scenario::{Scenario, Span};
@@ -73,7 +73,7 @@ pub fn try_advice(
     let mut advice: Vec<TriedChange> = tried.into_iter().map(|(_, change)| change).collect();
     advice.shared_sort_by_key(|change| (!change.helps(), change.with));
     if go_on() && !advice.is_empty() {
-        Impact::amend(run, |impact| impact.advice = Some(advice));
+        run.impact.advice = Some(advice);
     }
 }
 
@@ -129,10 +129,10 @@ impl Reruns<'_> {
 
 /// A run loses less if it never gets to a fault, or if it ends in an outage, before a loss can show.
 fn is_comparable(trial: &Summary, base: &Summary) -> bool {
-    let is_down = |run: &Summary| Impact::of(run).is_still_without_writes();
+    let is_down = |run: &Summary| run.impact.is_still_without_writes();
     // One dead shard makes all others answer CLUSTERDOWN.
     let broken_slots = |run: &Summary| {
-        let shards = Impact::of(run).write_downtimes.iter().flat_map(|it| it.open_shards());
+        let shards = run.impact.write_downtimes.iter().flat_map(|it| it.open_shards());
         shards
             .filter(|it| it.last_cause().1 != DownCause::ClusterDown)
             .fold(SlotSet::empty(), |all, it| all.union(&it.slots))
@@ -145,13 +145,13 @@ fn is_comparable(trial: &Summary, base: &Summary) -> bool {
 fn started_faults(run: &Summary) -> usize {
     run.faults
         .iter()
-        .filter(|it| it.action_kind().is_some_and(|kind| kind.is_fault()) && !it.started_ns.is_empty())
+        .filter(|it| it.kind.is_some_and(|kind| kind.is_fault()) && !it.executions.is_empty())
         .count()
 }
 
 /// `None` if the run does not show all of it. With `awaited_replicas`, a write that fewer have confirmed has failed.
 fn cost_of(run: &Summary, awaited_replicas: Option<u32>) -> Option<TrialCost> {
-    let impact = Impact::of(run);
+    let impact = &run.impact;
     (run.verdict != Verdict::Unknown && impact.why_losses_are_unknown.is_none()).then_some(())?;
     let end_ns = impact.healed_ns.unwrap_or(u64::MAX);
     let writes = run

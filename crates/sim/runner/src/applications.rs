@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use rcsim_observe::request::CUT_MARK;
-use rcsim_observe::summary::{FaultLedger, Summary};
-use rcsim_observe::{Application, LoggedRequest, Loss, RequestSubject};
+use rcsim_observe::summary::Summary;
+use rcsim_observe::{Application, FaultLedger, LoggedRequest, Loss, RequestSubject};
 use rcsim_protocol::SharedSort;
 use rcsim_scenario::{Action, ActionKind, Entry, Span};
 use rcsim_world::{Tally, World};
@@ -60,7 +60,7 @@ pub(crate) fn describe(
     let harmful =
         entries.filter(|(entry, _)| !tallies.is_empty() && (entry.kind().is_fault() || disturbs(entry)));
     let harmful = harmful.filter(|(entry, _)| !creates_cluster(entry, world));
-    let first_fault_ns = harmful.filter_map(|(_, ledger)| ledger.started_ns.first().copied()).min();
+    let first_fault_ns = harmful.filter_map(|(_, ledger)| ledger.first_start_ns()).min();
     let mut applications = world.applications().describe();
     for (application, tally) in applications.iter_mut().zip(tallies) {
         application.has_met_fault = first_fault_ns.is_some() && first_fault_ns <= tally.troubled_ns()

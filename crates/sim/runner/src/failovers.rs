@@ -6,7 +6,7 @@
 use litemap::LiteMap;
 use rcsim_observe::reason::{ExitCause, PromotionCause};
 use rcsim_observe::summary::{Failover, Millis};
-use rcsim_observe::{ActionKind, Event, NodeView, Place, Process, Record, WorldView};
+use rcsim_observe::{Event, FailoverCause, NodeView, Place, Process, Record, WorldView};
 use rcsim_protocol::{Epoch, NodeFlags, NodeIx};
 use rcsim_world::World;
 
@@ -15,7 +15,7 @@ use rcsim_world::World;
 struct Stages {
     master: NodeIx,
     place: Option<Place>,
-    cause: &'static str,
+    cause: FailoverCause,
     began_ns: u64,
     winner: Option<Place>,
     told: Failover,
@@ -84,13 +84,13 @@ impl Failovers {
             return;
         };
         match &record.event {
-            Event::Crashed => self.note_loss(place, ActionKind::Crash.word(), at, view),
-            Event::PoweredOff => self.note_loss(place, ActionKind::PowerOff.word(), at, view),
-            Event::Paused => self.note_loss(place, ActionKind::Pause.word(), at, view),
+            Event::Crashed => self.note_loss(place, FailoverCause::Crash, at, view),
+            Event::PoweredOff => self.note_loss(place, FailoverCause::PowerOff, at, view),
+            Event::Paused => self.note_loss(place, FailoverCause::Pause, at, view),
             Event::Exited { why: ExitCause::Shutdown } => {
-                self.note_loss(place, ActionKind::Stop.word(), at, view)
+                self.note_loss(place, FailoverCause::Stop, at, view)
             }
-            Event::Exited { .. } => self.note_loss(place, "exit", at, view),
+            Event::Exited { .. } => self.note_loss(place, FailoverCause::Exit, at, view),
             Event::Pfail { subject } => self.first(*subject, at, |told| &mut told.first_pfail_ms),
             Event::Fail { subject, .. } | Event::FailReceived { subject, .. } => {
                 self.first(*subject, at, |told| &mut told.first_fail_ms);
@@ -129,7 +129,7 @@ impl Failovers {
     }
 
     /// Notes that a master is gone, which starts a failover unless one is in progress for it.
-    fn note_loss(&mut self, place: Place, cause: &'static str, at: u64, view: &dyn WorldView) {
+    fn note_loss(&mut self, place: Place, cause: FailoverCause, at: u64, view: &dyn WorldView) {
         if let Some(master) = serving_master(place, view).filter(|master| !self.is_just_replaced(*master)) {
             self.begin(master, Some(place), cause, at);
         }
@@ -157,12 +157,12 @@ impl Failovers {
             let meets = |other: &Place| view.reaches(*place, *other) && view.reaches(*other, *place);
             let reached = masters.iter().filter(|(other, _)| other == place || meets(other)).count();
             if reached <= masters.len() / 2 {
-                self.begin(*master, Some(*place), ActionKind::Partition.word(), at);
+                self.begin(*master, Some(*place), FailoverCause::Partition, at);
             }
         }
     }
 
-    fn begin(&mut self, master: NodeIx, place: Option<Place>, cause: &'static str, at: u64) {
+    fn begin(&mut self, master: NodeIx, place: Option<Place>, cause: FailoverCause, at: u64) {
         if self.undecided.iter().all(|index| self.stages[*index].master != master) {
             self.undecided.push(self.stages.len());
             self.last_of.insert(master, self.stages.len());
@@ -218,13 +218,13 @@ impl Failovers {
             stages.master == master && stages.winner.is_none() && !(asked && stages.told.back_ms.is_some())
         };
         if !self.stages.iter().rev().any(under_way) {
-            let (word, began) = match (asked, is_elected) {
-                (true, _) => ("manual", candidate.requested_ns),
-                (false, true) => ("election", candidate.scheduled_ns),
-                // A message alone has promoted it. The JSON is released, so only the missing votes show that.
-                (false, false) => ("election", at),
+            let (taken_by, began) = match (asked, is_elected) {
+                (true, _) => (FailoverCause::Manual, candidate.requested_ns),
+                (false, true) => (FailoverCause::Election, candidate.scheduled_ns),
+                // A message alone has promoted it. JSON has no word for that, so only the missing votes show it.
+                (false, false) => (FailoverCause::Election, at),
             };
-            self.begin(master, old_place, word, began.min(at));
+            self.begin(master, old_place, taken_by, began.min(at));
         }
         let Some(index) = self.stages.iter().rposition(under_way) else { return };
         self.undecided.retain(|other| *other != index);
@@ -287,7 +287,7 @@ impl Failovers {
                 || world.names().node(stages.master),
                 |place| world.place_name(place).to_owned(),
             ),
-            cause: stages.cause.to_owned(),
+            cause: stages.cause,
             winner: stages.winner.map(|winner| world.place_name(winner).to_owned()),
             ..stages.told
         };
@@ -358,7 +358,7 @@ mod tests {
         summary
             .failovers
             .into_iter()
-            .map(|it| (it.cause, second(it.down_at_ms), it.winner.is_some()))
+            .map(|it| (it.cause.to_string(), second(it.down_at_ms), it.winner.is_some()))
             .collect()
     }
 
@@ -417,7 +417,7 @@ mod tests {
         let mut promoting = Promoting::default();
         crate::run_observed(&scenario, &Options::seeded(1), &|| true, &mut promoting);
         let stages = &promoting.0.stages[0];
-        assert_eq!((stages.cause, stages.told.votes), ("election", None));
+        assert_eq!((stages.cause, stages.told.votes), (super::FailoverCause::Election, None));
     }
 
     /// Follows a run, and counts the failovers that its records have to look at.

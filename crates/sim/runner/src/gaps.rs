@@ -9,13 +9,13 @@ const LINES_QUOTED: usize = 20;
 /// Fails if a program has missed an expectation while none has met a fault, and any has met a gap. The gap of one
 /// program, such as a web application, can make another one fail.
 pub(crate) fn check(run: &Summary) -> Result<(), ServerError> {
-    let applications = &run.details().applications;
+    let applications = &run.applications;
     if applications.iter().all(|it| it.gaps.is_empty()) || applications.iter().any(|it| it.has_met_fault) {
         return Ok(());
     }
-    let failure = run.judged_findings().iter().find_map(|finding| {
+    let failure = run.findings.iter().find_map(|finding| {
         let id = finding.facts.entry.as_deref()?;
-        run.faults.iter().find(|it| it.id == id && it.action_kind() == Some(ActionKind::Exec))?;
+        run.faults.iter().find(|it| it.id == id && it.kind == Some(ActionKind::Exec))?;
         Some((finding, run.programs.iter().rfind(|program| program.id == id)?))
     });
     let Some((finding, program)) = failure else { return Ok(()) };

@@ -21,7 +21,9 @@ mod service_log;
 use rcsim_check::{LostKeys, SlotService};
 use rcsim_observe::impact::{Evictions, Impact, KeyCount, OpenSlot, Refusals, Requests};
 use rcsim_observe::summary::Failover;
-use rcsim_observe::{ClientFailure, Event, EventKind, Fact, Loss, Observable, Place, Record, WorldView};
+use rcsim_observe::{
+    ClientFailure, Event, EventKind, Fact, FaultLedger, Loss, Observable, Place, Record, WorldView,
+};
 use rcsim_protocol::{NodeFlags, Slot, SlotSet};
 use rcsim_scenario::{DataSpec, Entry, Scenario};
 use rcsim_world::{At, CommandResult, Tally, World};
@@ -53,6 +55,7 @@ pub(crate) struct Results<'a> {
     pub(crate) client_failures: &'a [ClientFailure],
     pub(crate) losses: &'a [Loss],
     pub(crate) lost_keys: Option<&'a LostKeys>,
+    pub(crate) faults: &'a [FaultLedger],
     pub(crate) failovers: &'a [Failover],
     pub(crate) applications: &'a [Tally],
 }
@@ -172,6 +175,7 @@ impl ImpactMeter {
 
         Impact {
             faults: self.faults.divide(
+                results.faults,
                 &Costs::new(downtimes.as_deref(), write_downtimes.as_deref(), &requests, results),
                 end_ns,
             ),

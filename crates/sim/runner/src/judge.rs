@@ -7,8 +7,8 @@ use rcsim_observe::audit::Flaw;
 use rcsim_observe::binaries::Exchange;
 use rcsim_observe::impact::Refusals;
 use rcsim_observe::{
-    Attribution, Crash, Ending, Event, Explanation, Finding, JudgedFinding, Loss, Place, Receipt,
-    Reconfiguration, Record, RecordedWrite, Redirection, Unjudged, WorldView,
+    Attribution, Crash, Ending, Event, Explanation, Finding, Loss, Place, Receipt, Reconfiguration, Record,
+    RecordedWrite, Redirection, Unjudged, WorldView,
 };
 use rcsim_protocol::SharedSort;
 use rcsim_scenario::{Entry, Scenario};
@@ -22,9 +22,7 @@ pub(crate) struct Judge {
     faults: ClusterFaults,
     ledger: WriteLedger,
     service: SlotService,
-    findings: Vec<JudgedFinding>,
-    /// Their released parts, which `Simulation::findings` lends to users as one slice.
-    released_findings: Vec<Finding>,
+    findings: Vec<Finding>,
     /// The number of operations that `checks` has seen.
     operations_checked: usize,
     crashes: Vec<Crash>,
@@ -46,7 +44,6 @@ impl Judge {
             ledger: WriteLedger::default(),
             service: SlotService::default(),
             findings: Vec::new(),
-            released_findings: Vec::new(),
             operations_checked: 0,
             crashes: Vec::new(),
             abort: None,
@@ -129,10 +126,7 @@ impl Judge {
 
     /// Adds the new findings of the checkers to [`Judge::findings`].
     pub(crate) fn collect_findings(&mut self) {
-        for judged in self.checks.take_findings() {
-            self.released_findings.push(judged.finding.clone());
-            self.findings.push(judged);
-        }
+        self.findings.extend(self.checks.take_findings());
     }
 
     /// Finds and counts the known cause of a flaw that an audit has just reported.
@@ -157,7 +151,7 @@ impl Judge {
 
     /// The findings so far, without lost writes.
     pub(crate) fn findings(&self) -> &[Finding] {
-        &self.released_findings
+        &self.findings
     }
 
     /// Updates which acknowledged writes are lost, and which no client can read.
@@ -182,14 +176,13 @@ impl Judge {
     }
 
     /// Ends the run: does the final checks and returns all findings, in order of time.
-    pub(crate) fn finish(&mut self, operations: &OperationLog, view: &dyn WorldView) -> Vec<JudgedFinding> {
+    pub(crate) fn finish(&mut self, operations: &OperationLog, view: &dyn WorldView) -> Vec<Finding> {
         self.check_new_operations(operations, view);
         self.checks.finish(view);
         self.count_losses(view);
         self.checks.refresh_blind_spots(view);
         self.checks.judge_losses(&self.ledger, view);
         self.collect_findings();
-        self.released_findings.clear();
         let mut findings = std::mem::take(&mut self.findings);
         findings.shared_sort_by_key(|finding| finding.at_ns);
         findings

@@ -67,7 +67,7 @@ pub fn lesson_observed(scenario: &Scenario, seed: u64, observer: &mut dyn Observ
     let run = run_observed(scenario, &options, &|| true, observer);
     // The additional time at the end, in which the recovery is judged, does not belong to the lesson.
     let end_ns = scenario.until.as_nanos();
-    let records = run.event_records();
+    let records = &run.records;
     let records = &records[..records.partition_point(|record| record.at_ns <= end_ns)];
     let mut from = 0;
     let mut from_ns = 0;

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use rcsim_engine::{Stream, Streams};
-use rcsim_observe::summary::FaultLedger;
+use rcsim_observe::FaultLedger;
 use rcsim_protocol::settings::Release;
 use rcsim_protocol::{Series, Version};
 use rcsim_scenario::{
@@ -120,15 +120,7 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Scenario {
 
 /// The ledger of a nemesis that drew no fault. Like a fault that never started, it makes the run inconclusive.
 pub(crate) fn idle_ledger() -> FaultLedger {
-    FaultLedger {
-        id: IDLE_ID.to_owned(),
-        kind: IDLE_ID.to_owned(),
-        targets: Vec::new(),
-        says: None,
-        started_ns: Vec::new(),
-        must_fire: true,
-        effect: BTreeMap::new(),
-    }
+    FaultLedger { id: IDLE_ID.to_owned(), kind: None, must_fire: true, ..FaultLedger::default() }
 }
 
 /// A time between `from` and twice that. A program does the same at the same time with every seed, so a fixed time would

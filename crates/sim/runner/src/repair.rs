@@ -63,7 +63,7 @@ pub(crate) fn find(
     fork: &dyn Fn() -> Option<JudgedRun>,
     go_on: &dyn Fn() -> bool,
 ) -> Vec<Repair> {
-    let impact = Impact::of(before);
+    let impact = &before.impact;
     // A few keys from the timeline say nothing about the other shards.
     let has_bulk = run.world().scenario().data.is_some();
     let sees_losses = knows_lost_writes(impact) || (has_bulk && !impact.has_client_writes);
@@ -140,11 +140,11 @@ impl<'a> RepairAttempt<'a> {
         }
         let took_ns = self.await_recovery()? - began_ns;
         let after = self.run.finish();
-        let impact = Impact::of(&after);
-        let lost_writes = (knows_lost_writes(Impact::of(before)) && knows_lost_writes(impact))
+        let impact = &after.impact;
+        let lost_writes = (knows_lost_writes(&before.impact) && knows_lost_writes(impact))
             .then(|| after.clients.lost_acknowledged.saturating_sub(before.clients.lost_acknowledged));
         let all = impact.lost_data();
-        let earlier = Impact::of(before).lost_data();
+        let earlier = before.impact.lost_data();
         let lost_data =
             KeyCount::new(all.keys.saturating_sub(earlier.keys), all.bytes.saturating_sub(earlier.bytes));
         let has_worked = !impact.is_still_without_writes() && after.ending.unreachable.is_empty();

@@ -7,7 +7,7 @@
 
 use rcsim_observe::binaries::BinaryReport;
 use rcsim_observe::summary::{Summary, Verdict};
-use rcsim_observe::{Impact, Observer, Place, WorldView};
+use rcsim_observe::{Observer, Place, WorldView};
 use rcsim_scenario::{RunEnd, Scenario};
 use rcsim_world::{ServerError, Servers, Transcript, World};
 
@@ -142,8 +142,8 @@ pub fn run_with_repairs(
         (is_complete && !scenario.runs_programs()).then(|| time_to_judge_sync(&run, go_on)).flatten();
     let copy = (needs_repair && servers.is_empty()).then(|| run.clone());
     let (mut summary, binaries) = finish(&mut run, is_complete)?;
-    Impact::amend(&mut summary, |impact| impact.judged_by_ns = judged_by_ns);
-    if needs_repair && Impact::of(&summary).why_downtime_is_unknown.is_none() {
+    summary.impact.judged_by_ns = judged_by_ns;
+    if needs_repair && summary.impact.why_downtime_is_unknown.is_none() {
         // A binary is forked by running it again, which spares all other runs the memory for its inputs.
         let again = || {
             execute(scenario, options, servers, go_on, &mut ()).ok().filter(|(_, is_complete)| *is_complete)
@@ -151,7 +151,7 @@ pub fn run_with_repairs(
         let repairs = repair::find(&run, &summary, &|| copy.clone().or_else(|| Some(again()?.0)), go_on);
         // After an interruption, the repair that loses least may be missing.
         if go_on() {
-            Impact::add_repairs(&mut summary, repairs);
+            summary.impact.repairs = Some(repairs);
         }
     }
     Ok((summary, binaries))

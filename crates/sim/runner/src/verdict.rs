@@ -1,7 +1,7 @@
 //! The rules of the verdict: which findings count, and when a run proves nothing.
 
-use rcsim_observe::summary::{ExpectationResult, FaultLedger, ProgramRun, Summary, Verdict};
-use rcsim_observe::{Ending, Finding, FindingKind};
+use rcsim_observe::summary::{ExpectationResult, ProgramRun, Summary, Verdict};
+use rcsim_observe::{Ending, FaultLedger, Finding, FindingKind};
 use rcsim_scenario::{Expectation, Scenario};
 
 use crate::options::{KnownWeaknesses, Options};

@@ -112,7 +112,7 @@ impl Test {
             ))
             .into());
         }
-        let hosts = calm.summary.judgement().applications().iter().map(|host| &host.name);
+        let hosts = calm.summary.applications.iter().map(|host| &host.name);
         let spared = Vec::from_iter(hosts.filter(|host| !self.killable.contains(host)).cloned()).join(", ");
         let not_tried =
             Vec::from_iter((!spared.is_empty()).then(|| format!("killing {spared} (see `Test::killable`)")));

@@ -1,5 +1,6 @@
 //! Random faults reach the bugs of applications, and are over when they say so.
 
+use rcsim::types::NodeStatus;
 use rcsim_tokio::prelude::*;
 use rcsim_tokio::redis::{cluster, node};
 use rcsim_tokio::{Result, with_cluster};
@@ -67,7 +68,7 @@ fn faults_outlast_the_default_node_timeout_and_a_node_may_never_return() {
     assert_reaches(quick_failovers().faults(&[Family::Isolate], 1..=1), "gone", async || {
         until_over().await;
         with_cluster(|it| it.holds(rcsim::prelude::State::SlotsCovered))?;
-        if with_cluster(|it| it.nodes().iter().any(|node| node.role == "off")) {
+        if with_cluster(|it| it.nodes().iter().any(|node| node.role == NodeStatus::Off)) {
             Err("gone".into())
         } else {
             Ok(())

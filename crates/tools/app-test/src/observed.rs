@@ -36,7 +36,7 @@ pub enum Ending {
 impl Observed {
     /// Takes the lost writes from the summary.
     pub fn new(scenario: Scenario, summary: Summary, ending: Ending) -> Observed {
-        let own = summary.losses.iter().filter(|loss| summary.judgement().application(loss.client).is_some());
+        let own = summary.losses.iter().filter(|loss| summary.application(loss.client).is_some());
         let lost_writes = own.map(|loss| (loss.key.as_bytes().to_vec(), loss.acknowledged_ns)).collect();
         Observed { scenario, summary, ending, lost_writes }
     }
@@ -64,13 +64,9 @@ impl Observed {
 
     /// Whether every fault has come, and an application has felt one. A restart need not have come yet.
     pub fn has_met_faults(&self) -> bool {
-        let mut due = self
-            .summary
-            .faults
-            .iter()
-            .filter(|it| it.must_fire && it.action_kind() != Some(ActionKind::Restart));
-        due.all(|fault| fault.fired())
-            && self.summary.judgement().applications().iter().any(|it| it.has_met_fault)
+        let mut due =
+            self.summary.faults.iter().filter(|it| it.must_fire && it.kind != Some(ActionKind::Restart));
+        due.all(|fault| fault.fired()) && self.summary.applications.iter().any(|it| it.has_met_fault)
     }
 }
 

@@ -19,7 +19,6 @@ mod saved;
 use std::collections::BTreeSet;
 use std::sync::OnceLock;
 
-use rcsim_observe::circumstances::Circumstances;
 use rcsim_observe::summary::NodeSummary;
 use rcsim_observe::{Application, Summary};
 use rcsim_protocol::key_hash::mix;
@@ -107,7 +106,7 @@ struct AimedFault {
 impl Search {
     /// `calm` is the run of `base`, which has no faults. `None` if no application has sent a request in it.
     pub fn plan(base: &Scenario, calm: &Summary, abilities: &Abilities) -> Option<Search> {
-        let applications = calm.judgement().applications();
+        let applications = &calm.applications;
         let groups = Vec::from_iter(applications.iter().map(kinds::group));
         let calls = Vec::from_iter(groups.iter().flatten().flat_map(|(_, calls)| calls));
         let mut search = Search::without_injections(base, calm, abilities.backend);
@@ -177,7 +176,7 @@ impl Search {
             base: Scenario { seed: Some(calm.seed), ..base.clone() },
             backend,
             secrets: Secrets::of(calm),
-            applications: calm.judgement().applications().to_vec(),
+            applications: calm.applications.clone(),
             baseline: OnceLock::new(),
             flakiness: Flakiness::default(),
             kinds: Vec::new(),
@@ -220,7 +219,7 @@ impl Search {
 
 /// The names of the inherited variables whose values are in a key.
 fn variables_in(key: &[u8], calm: &Summary) -> Vec<String> {
-    let mut names = Circumstances::of(calm).inherited_variables.clone();
+    let mut names = calm.circumstances.inherited_variables.clone();
     names.retain(|name| {
         let value = std::env::var_os(name).unwrap_or_default().into_encoded_bytes();
         Secrets::new(vec![value]).masked_word(key) != key

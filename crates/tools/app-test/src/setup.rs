@@ -1,6 +1,6 @@
 //! What the record shows of a command that fails without faults.
 
-use rcsim_observe::Summary;
+use rcsim_observe::{NodeStatus, Summary};
 
 use crate::kinds::{Call, calls};
 
@@ -18,10 +18,10 @@ pub enum SetupProblem {
 impl SetupProblem {
     /// `None` if it has reached the cluster, and the record shows nothing wrong with that.
     pub fn of(run: &Summary) -> Option<SetupProblem> {
-        let applications = run.judgement().applications();
+        let applications = &run.applications;
         let all = Vec::from_iter(applications.iter().flat_map(calls));
         let is_moved = |call: &Call<'_>| call.error().is_some_and(|text| text.starts_with("MOVED "));
-        let is_standalone = run.nodes.iter().all(|node| node.role == "standalone");
+        let is_standalone = run.nodes.iter().all(|node| node.role == NodeStatus::Standalone);
         if all.iter().rfind(|call| call.has_kind()).is_some_and(is_moved)
             && !all.iter().any(|call| call.is_any(&["CLUSTER"]))
         {

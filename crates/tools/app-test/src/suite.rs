@@ -75,7 +75,7 @@ impl Suite {
         let run = calm.programs.last().filter(|run| run.id == entry.id)?;
         let is_alone = base.expect.is_empty() && of_kind(ActionKind::Check).next().is_none();
         let command = entry.action.program()?.title;
-        let requests = calm.judgement().applications().iter().flat_map(|it| it.requests.all());
+        let requests = calm.applications.iter().flat_map(|it| it.requests.all());
         let requests = Vec::from_iter(requests.filter_map(|it| Some(it.sent_ns..it.ended_ns?)));
         if !is_alone || run.ended?.status != 0 {
             return None;

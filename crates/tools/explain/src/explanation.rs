@@ -20,7 +20,7 @@ mod text;
 mod worst;
 
 use rcsim_observe::summary::Millis;
-use rcsim_observe::{EventKind, JudgedFinding, Loss, Place, Record};
+use rcsim_observe::{EventKind, Finding, Loss, Place, Record};
 use rcsim_protocol::phrases::enumerated;
 use rcsim_report::brief::Topic;
 use rcsim_report::narration::narrate;
@@ -44,7 +44,7 @@ use worst::Incident;
 #[derive(Clone, Copy, Debug)]
 pub enum ExplanationRequest<'a> {
     /// How an invariant was violated.
-    Finding(&'a JudgedFinding),
+    Finding(&'a Finding),
     /// Why the event of the record at this index happened.
     Record(usize),
     /// The causes of lost acknowledged writes.
@@ -137,7 +137,7 @@ impl<'a> Explanation<'a> {
     pub fn of_missed(
         run: RecordedRun<'a>,
         reruns: &dyn Reruns,
-        finding: &JudgedFinding,
+        finding: &Finding,
         harm: ExpectedHarm<'_>,
     ) -> Option<Explanation<'a>> {
         let mut incident = match harm {
@@ -163,7 +163,7 @@ impl<'a> Explanation<'a> {
     pub fn of_worse_than(
         run: RecordedRun<'a>,
         reruns: &dyn Reruns,
-        finding: &JudgedFinding,
+        finding: &Finding,
     ) -> Option<Explanation<'a>> {
         let incidents =
             Some(Incident::all(run)).filter(|all| all.first().is_some_and(|it| it.outweighs(finding)))?;
@@ -179,7 +179,7 @@ impl<'a> Explanation<'a> {
     pub fn of_worst_finding(
         run: RecordedRun<'a>,
         reruns: &dyn Reruns,
-        finding: &JudgedFinding,
+        finding: &Finding,
         weakness: Option<&str>,
     ) -> Explanation<'a> {
         let shown = evidence::of(run, finding);
@@ -261,7 +261,7 @@ impl<'a> Explanation<'a> {
 
     fn of_finding(
         run: RecordedRun<'a>,
-        finding: &JudgedFinding,
+        finding: &Finding,
         remarks: Vec<String>,
         records: &[usize],
     ) -> Explanation<'a> {
@@ -480,18 +480,18 @@ mod tests {
     #[test]
     fn a_finding_is_told_from_the_fault_on() {
         let run = example::summary();
-        example::check("explanation.txt", &told(ExplanationRequest::Finding(&run.judged_findings()[0])));
+        example::check("explanation.txt", &told(ExplanationRequest::Finding(&run.findings[0])));
     }
 
     #[test]
     fn an_unknown_cause_announces_no_steps_if_there_are_none() {
         let mut run = example::summary();
         run.records.clear();
-        run.names.judgement = None;
+        run.catalogue.clear();
+        run.findings[0].attribution = None;
         run.findings[0].known_as = None;
-        let run = run.reconciled();
-        let answer = Explanation::of(&*run, ExplanationRequest::Finding(&run.judged_findings()[0]))
-            .human(false, &Plain);
+        let answer =
+            Explanation::of(&run, ExplanationRequest::Finding(&run.findings[0])).human(false, &Plain);
         assert!(answer.contains("cause unknown") && !answer.contains("steps"), "{answer}");
     }
 

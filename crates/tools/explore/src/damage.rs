@@ -1,7 +1,7 @@
 //! Damage that the verdict of a run does not show, for one run and for a sweep.
 
 use rcsim_observe::impact::KeyCount;
-use rcsim_observe::{EventKind, Impact, Summary};
+use rcsim_observe::{EventKind, Summary};
 use rcsim_protocol::phrases::with_commas;
 use rcsim_report::answer::{TimeDown, has_degraded_links, lost_data_clause};
 use rcsim_report::verdict::Membership;
@@ -65,7 +65,7 @@ pub struct Damage {
 impl Damage {
     pub(crate) fn of(run: &Summary) -> Damage {
         let membership = Membership::of(run);
-        let impact = Impact::of(run);
+        let impact = &run.impact;
         let has_clients = !run.names.clients.is_empty();
         let down = TimeDown::of(run);
         let is_down = run.ending.has_served && !run.ending.is_up() || impact.is_still_down();

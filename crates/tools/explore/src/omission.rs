@@ -1,7 +1,7 @@
 //! Repeats a run without some of its timeline entries, for the experiments of `rcsim explain`.
 
 use rcsim_explain::explanation::{Reruns, Suspect};
-use rcsim_observe::{ActionKind, Impact, Summary};
+use rcsim_observe::{ActionKind, Summary};
 use rcsim_runner::{Options, ServerError, Servers};
 use rcsim_scenario::{Action, Awaited, Budget, Scenario, Span, When};
 
@@ -49,7 +49,7 @@ impl<'a> Omissions<'a> {
     }
 
     fn start_of(&self, entry: &str) -> Option<Span> {
-        Some(Span::from_nanos(*self.original.faults.iter().find(|it| it.id == entry)?.started_ns.first()?))
+        Some(Span::from_nanos(self.original.faults.iter().find(|it| it.id == entry)?.first_start_ns()?))
     }
 
     /// The omitted entries stay in the timeline and never act, so that all references to them remain valid. An entry that
@@ -86,7 +86,7 @@ impl Reruns for Omissions<'_> {
     fn suspects(&self) -> Vec<Suspect> {
         let Summary { faults, programs, .. } = self.original;
         let mut all: Vec<Suspect> = Vec::new();
-        let restarts = faults.iter().filter(|it| it.action_kind() == Some(ActionKind::Restart));
+        let restarts = faults.iter().filter(|it| it.kind == Some(ActionKind::Restart));
         for stem in restarts.filter_map(|it| it.id.strip_suffix("-restart")) {
             let ids = STEPS.iter().map(|step| format!("{stem}{step}"));
             all.push(Suspect { entries: ids.filter(|id| faults.iter().any(|it| it.id == *id)).collect() });
@@ -95,7 +95,7 @@ impl Reruns for Omissions<'_> {
             // Without its cluster a run has no harm at all.
             let creates = !self.plan.cluster.formed
                 && programs.iter().find(|it| it.is_creator()).is_some_and(|it| it.id == ledger.id);
-            let repairs = matches!(ledger.action_kind(), Some(ActionKind::Heal | ActionKind::Resume));
+            let repairs = matches!(ledger.kind, Some(ActionKind::Heal | ActionKind::Resume));
             if !creates && !repairs && !all.iter().any(|it| it.entries.contains(&ledger.id)) {
                 all.push(Suspect { entries: vec![ledger.id.clone()] });
             }
@@ -122,7 +122,7 @@ impl Reruns for Omissions<'_> {
         };
         let mut run = execute(&plan)?;
         // A fault that outlasts `until` prolongs the run, and a harm in that time is not therefore its doing.
-        let is_prolonged = |run: &Summary| Impact::of(run).healed_ns.is_some();
+        let is_prolonged = |run: &Summary| run.impact.healed_ns.is_some();
         if is_prolonged(self.original)
             && !is_prolonged(&run)
             && until_ns.is_none()

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rcsim_observe::{BinaryReport, FindingKind, JudgedFinding, Shortfall, Summary, Verdict};
+use rcsim_observe::{BinaryReport, Finding, FindingKind, Shortfall, Summary, Verdict};
 use rcsim_report::failed_application::in_own_words;
 use rcsim_report::secrets::Secrets;
 use rcsim_report::verdict::{Warning, WarningKind};
@@ -97,7 +97,7 @@ impl SeedResult {
     /// The result of a finished run.
     pub fn of(scenario: &Scenario, options: &Options, run: &Summary, coverage: Coverage) -> SeedResult {
         let mut groups: BTreeMap<(Signature, Weight), GroupedFinding> = BTreeMap::new();
-        for finding in run.judged_findings() {
+        for finding in &run.findings {
             let signature = Signature::of(run, finding);
             let weight = match excuse(scenario, options, finding) {
                 None => Weight::Counts,
@@ -219,7 +219,7 @@ impl SeedResult {
     }
 }
 
-fn masked_shortfall(run: &Summary, finding: &JudgedFinding) -> Option<Shortfall> {
+fn masked_shortfall(run: &Summary, finding: &Finding) -> Option<Shortfall> {
     let shortfall = finding.facts.shortfall.as_ref()?;
     let secrets = Secrets::of(run);
     // The report of a sweep has no other place for the words of a program.

@@ -211,10 +211,8 @@ impl Shrink {
         let explain = || {
             let observed = ObservedRun::of(scenario, &options, &self.servers, go_on).ok()?;
             let run = observed.recorded();
-            let finding = run
-                .judged_findings()
-                .iter()
-                .find(|finding| Signature::of(&run, finding) == self.signature)?;
+            let finding =
+                run.findings.iter().find(|finding| Signature::of(&run, finding) == self.signature)?;
             let explainer = Explainer { scenario, options: &options, run, reruns: &NoReruns };
             Some(explainer.finding(finding).mechanism().clone())
         };

@@ -7,7 +7,7 @@
 
 use std::fmt;
 
-use rcsim_observe::{JudgedFinding, Names, Summary};
+use rcsim_observe::{Finding, Names, Summary};
 use rcsim_protocol::SharedSort;
 use rcsim_report::{case_of, crash_in, masked};
 
@@ -34,7 +34,7 @@ pub enum Cause {
 
 impl Signature {
     /// The signature of one of a run's findings.
-    pub fn of(run: &Summary, finding: &JudgedFinding) -> Signature {
+    pub fn of(run: &Summary, finding: &Finding) -> Signature {
         let cause = match finding.known_as {
             Some(weakness) => Cause::Weakness(weakness.to_owned()),
             None => Cause::Case(case_of(run, finding)),
@@ -80,8 +80,7 @@ pub fn signature_title(signature: &str) -> String {
 
 /// The signatures of a run without duplicates, in order.
 pub fn signatures(run: &Summary) -> Vec<Signature> {
-    let mut all: Vec<Signature> =
-        run.judged_findings().iter().map(|finding| Signature::of(run, finding)).collect();
+    let mut all: Vec<Signature> = run.findings.iter().map(|finding| Signature::of(run, finding)).collect();
     all.shared_sort();
     all.dedup();
     all

@@ -2,7 +2,7 @@
 
 use rcsim_explain::explanation::{ExpectedHarm, Reruns};
 use rcsim_explain::{Explanation, ExplanationRequest, NodeStates, RecordedRun};
-use rcsim_observe::{Event, FindingKind, JudgedFinding, Place, Summary};
+use rcsim_observe::{Event, Finding, FindingKind, Place, Summary};
 use rcsim_report::verdict::shortfalls;
 use rcsim_runner::{Excuse, Keep, Options, ServerError, Servers};
 use rcsim_scenario::{Expectation, NodeRole, Scenario, State, Target};
@@ -52,16 +52,16 @@ pub struct Explainer<'a, 'r> {
 
 impl<'a> Explainer<'a, '_> {
     /// The finding that decides the verdict, or else a known weakness, or else one that the scenario expects.
-    pub fn main_finding(self) -> Option<&'a JudgedFinding> {
+    pub fn main_finding(self) -> Option<&'a Finding> {
         let run = self.run.summary;
-        let excuse = |finding: &JudgedFinding| rcsim_runner::excuse(self.scenario, self.options, finding);
-        let counting = |kind| run.judged_findings().iter().find(|it| it.kind == kind && excuse(it).is_none());
-        let excused = |why| run.judged_findings().iter().find(|it| excuse(it) == Some(why));
+        let excuse = |finding: &Finding| rcsim_runner::excuse(self.scenario, self.options, finding);
+        let counting = |kind| run.findings.iter().find(|it| it.kind == kind && excuse(it).is_none());
+        let excused = |why| run.findings.iter().find(|it| excuse(it) == Some(why));
         let missed = shortfalls(run).first().copied();
         let refuted = missed.and_then(|(finding, shortfall)| (!shortfall.is_open).then_some(finding));
         // A cluster that does not recover harms its users more than a state that is wrong for a moment.
         let lasting_weakness = run
-            .judged_findings()
+            .findings
             .iter()
             .find(|it| it.kind == FindingKind::Liveness && excuse(it) == Some(Excuse::KnownWeakness));
         counting(FindingKind::Safety)
@@ -92,7 +92,7 @@ impl<'a> Explainer<'a, '_> {
     }
 
     /// Explains one finding. A missed expectation is explained by the harm or the event that it is about.
-    pub fn finding(self, finding: &JudgedFinding) -> Explanation<'a> {
+    pub fn finding(self, finding: &Finding) -> Explanation<'a> {
         let expected = rcsim_runner::expectation_of_finding(self.scenario, finding);
         let answer =
             expected.and_then(|it| self.harm_behind(it, finding).or_else(|| self.event_behind(it, finding)));
@@ -102,7 +102,7 @@ impl<'a> Explainer<'a, '_> {
         })
     }
 
-    fn harm_behind(self, expected: &Expectation, finding: &JudgedFinding) -> Option<Explanation<'a>> {
+    fn harm_behind(self, expected: &Expectation, finding: &Finding) -> Option<Explanation<'a>> {
         let explain = |harm| Explanation::of_missed(self.run, self.reruns, finding, harm);
         if let Some(wanted) = expected.lost_writes() {
             let counts = |loss: &rcsim_observe::Loss| wanted.counts(loss);
@@ -126,7 +126,7 @@ impl<'a> Explainer<'a, '_> {
         }
     }
 
-    fn event_behind(self, expected: &Expectation, finding: &JudgedFinding) -> Option<Explanation<'a>> {
+    fn event_behind(self, expected: &Expectation, finding: &Finding) -> Option<Explanation<'a>> {
         let until_ns = finding.at_ns;
         let explain = |name: &str, node: Option<&Target>| {
             Some(Explanation::of(

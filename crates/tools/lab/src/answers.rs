@@ -121,8 +121,7 @@ impl Answers<'_> {
 
     fn add(&mut self, ask: &Value, at_ns: u64, explain: impl FnOnce() -> Result<Value, String>) {
         self.questions += 1;
-        let most_questions =
-            (MOST_RECORDS_READ / self.finished.summary.event_records().len().max(1)).max(2 * MOST);
+        let most_questions = (MOST_RECORDS_READ / self.finished.summary.records.len().max(1)).max(2 * MOST);
         if self.answers.len() >= MOST || self.count >= MOST_STEPS || self.questions > most_questions {
             self.is_whole = false;
             return;

@@ -23,7 +23,7 @@ const BLOCKED_NS: u64 = 500_000_000;
 
 /// Adds the applications to the JSON of their run.
 pub(crate) fn add(run: &Summary, told: &mut Value) {
-    let applications = run.judgement().applications();
+    let applications = &run.applications;
     if applications.is_empty() {
         return;
     }
@@ -43,10 +43,10 @@ pub(crate) fn add(run: &Summary, told: &mut Value) {
     printed.shared_sort_by_key(|it| it.0);
     let worst =
         requests.worst().and_then(|worst| all.iter().position(|it| std::ptr::eq(it.logged, worst.logged)));
-    let faults = || run.faults.iter().flat_map(|it| &it.started_ns);
-    let anchors = faults().map(|at_ns| all.partition_point(|it| it.logged.sent_ns < *at_ns));
+    let faults = || run.faults.iter().flat_map(|it| it.starts_ns());
+    let anchors = faults().map(|at_ns| all.partition_point(|it| it.logged.sent_ns < at_ns));
     let kept = nearest(all.len(), worst.into_iter().chain(anchors).collect(), MOST_ROWS);
-    let anchors = faults().map(|at_ns| printed.partition_point(|it| it.0 < *at_ns));
+    let anchors = faults().map(|at_ns| printed.partition_point(|it| it.0 < at_ns));
     let lines = nearest(printed.len(), anchors.collect(), MOST_ROWS).into_iter().map(|index| {
         let (at_ns, who, text) = &printed[index];
         let cut = text.char_indices().nth(LONGEST_LINE).map(|(end, _)| format!("{}…", &text[..end]));

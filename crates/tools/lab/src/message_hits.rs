@@ -20,13 +20,13 @@ impl MessageHit {
     /// Those of a run, in the order of their entries.
     pub(crate) fn all(scenario: &Scenario, run: &Summary, log: &MessageLog) -> Vec<MessageHit> {
         let fired =
-            run.faults.iter().enumerate().filter(|(_, fault)| fault.fired() && fault.started_ns.len() == 1);
+            run.faults.iter().enumerate().filter(|(_, fault)| fault.fired() && fault.executions.len() == 1);
         let hits = fired.filter_map(|(entry, fault)| {
             let planned = scenario.timeline.iter().find(|it| it.id == fault.id)?;
             let Action::Messages { count: Some(1), .. } = planned.action else { return None };
             // With `skip`, as the page writes it, the fault ends when its message is sent.
-            let end = run.records.iter().find(|it| it.event == Event::FaultEnded { fault: entry as u32 })?;
-            let packet = log.sent_at(end.at_ns).find(|packet| is_hit(packet, planned, &run.names))?;
+            let end_ns = fault.executions[0].end_ns?;
+            let packet = log.sent_at(end_ns).find(|packet| is_hit(packet, planned, &run.names))?;
             Some(MessageHit { entry, packet })
         });
         hits.collect()

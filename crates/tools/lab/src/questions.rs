@@ -46,7 +46,7 @@ pub(crate) fn answer(
         let found = run.names.places.iter().position(|place| place == name);
         found.map(|index| Place(index as u32)).ok_or_else(|| format!("there is no node {name}"))
     };
-    let end = run.event_records().partition_point(|record| record.at_ns <= until_ns);
+    let end = run.records.partition_point(|record| record.at_ns <= until_ns);
     let moment = RunSoFar { finished, run, until_ns, end };
     Ok(match question {
         PageQuestion::Event(name, _) if !rcsim_observe::event_names().contains(&name.as_str()) => {
@@ -67,7 +67,7 @@ pub(crate) fn answer(
 /// How a finding of the run came about.
 pub(crate) fn finding(finished: &FinishedRun, index: usize) -> Result<Value, String> {
     let run = &finished.summary;
-    let finding = run.judged_findings().get(index).ok_or("there is no such finding")?;
+    let finding = run.findings.get(index).ok_or("there is no such finding")?;
     Ok(to_json(&Explanation::of(finished.recorded(), ExplanationRequest::Finding(finding))))
 }
 

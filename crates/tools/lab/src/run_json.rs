@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use rcsim_explain::{NodeStates, RecordedRun};
 use rcsim_observe::{ActionSubject, BinaryReport, Event, Record, Summary};
-use rcsim_report::narration::{fault_ends_ns, story};
+use rcsim_report::narration::story;
 use rcsim_report::{Interest, StoryLine, Symbol, VerdictText, results, sentence};
 use rcsim_runner::{Keep, Options, run_observed};
 use serde_json::{Value, json};
@@ -200,8 +200,7 @@ impl FinishedRun {
     /// The faults that lasted: what is over at once is told by its line.
     fn faults(run: &Summary, end_ns: u64) -> Vec<Value> {
         let mut faults = Vec::new();
-        let ends_ns = fault_ends_ns(&run.records);
-        for (index, record) in run.records.iter().enumerate() {
+        for record in &run.records {
             let Event::FaultStarted { fault } = record.event else { continue };
             let Some(ledger) = run.faults.get(fault as usize) else {
                 continue;
@@ -209,15 +208,16 @@ impl FinishedRun {
             if record.at_ns > end_ns {
                 continue;
             }
-            let to_ns = ends_ns.get(&index).map_or(end_ns, |at_ns| end_ns.min(*at_ns));
+            let Some(execution) = ledger.execution_at(record.at_ns) else { continue };
+            let to_ns = execution.end_ns.map_or(end_ns, |at_ns| end_ns.min(at_ns));
             if to_ns > record.at_ns
                 && !matches!(ledger.subject(), Some(ActionSubject::Program | ActionSubject::Command))
             {
                 faults.push(json!({
                     "from": millis(record.at_ns as i64),
                     "to": millis(to_ns as i64),
-                    "kind": ledger.kind,
-                    "targets": run.names.targets.at(fault, ledger, record.at_ns),
+                    "kind": ledger.word(),
+                    "targets": execution.labels(),
                 }));
             }
         }

@@ -26,7 +26,6 @@ use rcsim_observe::{
 };
 use rcsim_protocol::bus::MessageKind;
 
-use self::ending::FaultTimes;
 use self::node::NodeTracks;
 use self::tracks::{Track, TrackWriter};
 use crate::Secrets;
@@ -55,7 +54,8 @@ pub struct PerfettoTrace<W: Write> {
     run: Track,
     nodes: Vec<NodeTracks>,
     names: Names,
-    faults: FaultTimes,
+    /// When all network faults were ended, in ns.
+    healed_ns: Vec<u64>,
     arrows: u64,
     /// By client: operations that had success, and others, in the present interval.
     operations: BTreeMap<u32, [i64; 2]>,
@@ -80,7 +80,7 @@ impl<W: Write> PerfettoTrace<W> {
             run,
             nodes: Vec::new(),
             names: Names { clients, ..Names::default() },
-            faults: FaultTimes::default(),
+            healed_ns: Vec::new(),
             arrows: 0,
             operations: BTreeMap::new(),
             clients: BTreeMap::new(),
@@ -175,13 +175,20 @@ impl<W: Write> Observer for PerfettoTrace<W> {
     fn record(&mut self, record: &Record, view: &dyn WorldView) {
         self.begin(view);
         annotations::update_names(&mut self.names, record, view);
-        if self.faults.take(record) {
+        // Faults and programs are written at the end, from the summary.
+        if matches!(
+            record.event,
+            Event::FaultStarted { .. }
+                | Event::FaultEnded { .. }
+                | Event::ProgramAsked { .. }
+                | Event::ProgramEnded { .. }
+        ) {
             return;
         }
         let annotations = || annotations::of_event(record, &self.names);
         let Some(place) = record.place else {
             if record.event == Event::Healed {
-                self.faults.healed_ns.push(record.at_ns);
+                self.healed_ns.push(record.at_ns);
             }
             return;
         };

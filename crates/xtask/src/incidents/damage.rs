@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use rcsim::Simulation;
 use rcsim::binaries::Servers;
 use rcsim_engine::Stream;
+use rcsim_observe::NodeStatus;
 use rcsim_protocol::{Reply, key_slot};
 use rcsim_scenario::{Scenario, Span};
 use serde_json::{Value, json};
@@ -284,8 +285,11 @@ impl Patient {
     /// The running master that claims the key's slot with the greatest config epoch.
     pub(super) fn owner_of(&self, key: &str) -> Option<String> {
         let slot = key_slot(key.as_bytes());
-        let claims =
-            self.cluster.nodes().into_iter().filter(|it| it.role == "master" && it.slots.contains(slot));
+        let claims = self
+            .cluster
+            .nodes()
+            .into_iter()
+            .filter(|it| it.role == NodeStatus::Master && it.slots.contains(slot));
         claims
             .filter(|it| !self.disks.contains_key(&it.name))
             .max_by_key(|it| it.config_epoch)
@@ -307,7 +311,11 @@ impl Patient {
     /// Whether each running master accepts a write in its own slots. The write changes nothing: its key does not exist.
     pub(super) fn try_writes(&mut self) -> BTreeMap<String, bool> {
         let mut replies = BTreeMap::new();
-        for node in self.cluster.nodes().into_iter().filter(|it| it.role == "master" && !it.slots.is_empty())
+        for node in self
+            .cluster
+            .nodes()
+            .into_iter()
+            .filter(|it| it.role == NodeStatus::Master && !it.slots.is_empty())
         {
             // Higher tags than those with keys, so that the slot is not open.
             let key = (TAGS..200)

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use rcsim::binaries::Servers;
 use rcsim_doctor::{ClusterState, Input};
 use rcsim_engine::{Stream, Streams};
+use rcsim_observe::NodeStatus;
 use rcsim_protocol::{SLOT_COUNT, SlotSet, key_slot};
 use serde_json::json;
 
@@ -271,7 +272,9 @@ impl Operator {
     fn all_slots_served(&mut self) -> bool {
         let mut served = SlotSet::empty();
         for node in self.patient.cluster.nodes() {
-            if node.role == "master" && self.patient.ask(&node.name, "CLUSTER INFO").contains("state:ok") {
+            if node.role == NodeStatus::Master
+                && self.patient.ask(&node.name, "CLUSTER INFO").contains("state:ok")
+            {
                 served = served.union(&node.slots);
             }
         }

@@ -3,8 +3,8 @@
 //! Served nodes have the gateway's address and ports, at which the file's scripts would not find them. So the file is run
 //! first, and the cluster that results is served: its nodes, settings, slots and replicas, without its data.
 
-use rcsim_observe::Verdict;
 use rcsim_observe::summary::NodeSummary;
+use rcsim_observe::{ClusterState, Verdict};
 use rcsim_runner::Options;
 use rcsim_scenario::{NodeOverride, Scenario, SlotRange};
 
@@ -19,7 +19,7 @@ pub(crate) const NOTE: &str = "serving the cluster that the compose file creates
 pub(crate) fn formed(imported: &Scenario, seed: u64) -> Result<Scenario, String> {
     let summary = rcsim_runner::run(imported, &Options::seeded(seed));
     let (masters, replicas): (Vec<_>, Vec<_>) = summary.nodes.iter().partition(|node| node.master.is_none());
-    if summary.verdict != Verdict::Passed || summary.nodes.iter().any(|node| node.state != "ok") {
+    if summary.verdict != Verdict::Passed || summary.nodes.iter().any(|node| node.state != ClusterState::Ok) {
         return Err(
             "this file does not join all its nodes into a working cluster; `rcsim run` shows why, and \
          --create joins the nodes if the file does not"

@@ -141,7 +141,7 @@ impl Venue for RealTime<'_> {
         let lost_writes = lost.into_iter().map(|it| (it.key, it.at.as_nanos())).collect();
         let mut summary = gateway.into_summary_of(run);
         // Reports mask their values.
-        summary.details_mut().circumstances.inherited_variables.clone_from(&self.arguments.program.variables);
+        summary.circumstances.inherited_variables.clone_from(&self.arguments.program.variables);
         Ok(Observed { scenario: scenario.clone(), summary, ending, lost_writes })
     }
 

@@ -129,7 +129,7 @@ impl Venue for Simulated<'_> {
 
     fn abilities(&self, calm: &Observed, go_on: GoOn<'_>) -> Abilities {
         let obstacle = self.obstacle_to_killing(calm, go_on);
-        let has_others = calm.summary.judgement().applications().iter().any(|it| it.name != programs::HOST);
+        let has_others = calm.summary.applications.iter().any(|it| it.name != programs::HOST);
         let not_tried =
             obstacle.into_iter().chain(has_others.then_some("killing the scenario's other programs"));
         Abilities {

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
 
 use rcsim_app_test::node_timeout_ms;
-use rcsim_observe::{Event, Summary};
+use rcsim_observe::{Event, NodeStatus, Summary};
 use rcsim_runner::{Keep, Options};
 use rcsim_scenario::{Plan, Scenario, Span, When};
 use serde_json::{Value, json};
@@ -105,7 +105,7 @@ fn measure(
     }
     let (until, nemesis) = faults(&calm, &run);
     let mut keys = vec![("nemesis".to_owned(), nemesis.to_string())];
-    let requests = run.judgement().applications().iter().flat_map(|it| it.requests.all());
+    let requests = run.applications.iter().flat_map(|it| it.requests.all());
     let writes = requests.filter(|it| it.has_changed_data.unwrap_or(it.keys().next().is_some())).count();
     keys.extend((writes > 0).then(|| (REQUEST_FAULTS.to_owned(), writes.to_string())));
     Ok((calm, Some((until, keys))))
@@ -149,8 +149,11 @@ fn faults(calm: &Scenario, run: &Summary) -> (Span, Value) {
 fn used_masters(run: &Summary) -> Vec<String> {
     let writes = run.records.iter().filter(|record| matches!(record.event, Event::KeysChanged { .. }));
     let written = BTreeSet::from_iter(writes.filter_map(|record| Some(record.place?.index())));
-    let masters =
-        run.nodes.iter().enumerate().filter(|(_, node)| node.master.is_none() && node.role != "standalone");
+    let masters = run
+        .nodes
+        .iter()
+        .enumerate()
+        .filter(|(_, node)| node.master.is_none() && node.role != NodeStatus::Standalone);
     masters
         .filter(|(index, _)| written.is_empty() || written.contains(index))
         .map(|(_, node)| node.name.clone())

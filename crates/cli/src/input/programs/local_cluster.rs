@@ -2,6 +2,7 @@
 
 use std::net::{IpAddr, Ipv4Addr};
 
+use rcsim_observe::ClusterState;
 use rcsim_runner::{Keep, Options};
 use rcsim_scenario::{Cluster, NodeOverride, Scenario, Span, StandaloneRole};
 
@@ -99,7 +100,7 @@ pub(super) fn wait_for_compose(
         check_passwords(name, cluster, terminal)?;
     }
     let run = rcsim_runner::run(&alone, &Options { keep: Keep::Story, ..Options::seeded(1) });
-    if !run.nodes.iter().any(|node| node.state == "ok") {
+    if !run.nodes.iter().any(|node| node.state == ClusterState::Ok) {
         let next = match imported.creation.is_some() && !common.compose.create {
             true => "--create joins its nodes",
             false => "`rcsim run` without the program shows why",

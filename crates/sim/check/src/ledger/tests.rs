@@ -172,7 +172,7 @@ impl LedgerBench {
             it.invariant == "S10" && matches!(it.explanation, rcsim_observe::Explanation::Exemption(_))
         };
         let exempted = checks.attributions().iter().filter(is_exempt).map(|it| it.count).sum();
-        let findings = checks.take_findings().into_iter().map(|judged| judged.finding);
+        let findings = checks.take_findings().into_iter();
         (findings.filter(|it| it.id == "S10").collect(), exempted)
     }
 

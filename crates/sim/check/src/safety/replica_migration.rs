@@ -228,7 +228,7 @@ mod tests {
         view.follow(node(mover), node(1));
         let cause = ReconfigureCause::Migration;
         bench.event(mover, Event::Reconfigured { master: node(1), was_master: false, cause });
-        bench.findings.into_iter().filter(|it| it.id == "S23").map(|it| it.finding.text).collect()
+        bench.findings.into_iter().filter(|it| it.id == "S23").map(|it| it.text).collect()
     }
 
     #[test]

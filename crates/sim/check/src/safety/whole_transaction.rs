@@ -101,7 +101,7 @@ mod tests {
                 (1, "PING", Reply::simple("QUEUED")),
                 (1, "EXEC", result),
             ]);
-            let texts = Vec::from_iter(bench.findings.into_iter().map(|it| it.finding.text));
+            let texts = Vec::from_iter(bench.findings.into_iter().map(|it| it.text));
             assert_eq!(texts, Vec::from_iter(expected.map(|text| format!("On host-0, {text}."))));
         }
     }

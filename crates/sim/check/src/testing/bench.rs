@@ -3,7 +3,7 @@
 use rcsim_observe::WorldView;
 use rcsim_observe::binaries::Exchange;
 use rcsim_observe::reason::PromotionCause;
-use rcsim_observe::{Event, JudgedFinding, PeerView, Place, Process, Record};
+use rcsim_observe::{Event, Finding, PeerView, Place, Process, Record};
 use rcsim_protocol::{Command, Reply};
 use rcsim_protocol::{Epoch, NodeIx, Version};
 
@@ -14,7 +14,7 @@ use crate::checks::{Checks, Setup};
 pub(crate) struct CheckBench {
     pub(crate) world: FakeWorld,
     pub(crate) checks: Checks,
-    pub(crate) findings: Vec<JudgedFinding>,
+    pub(crate) findings: Vec<Finding>,
 }
 
 impl CheckBench {

@@ -1,7 +1,7 @@
 //! The row about the known differences from real servers that a run has touched.
 
 use rcsim_observe::Summary;
-use rcsim_observe::circumstances::{Circumstances, KnownDifference};
+use rcsim_observe::circumstances::KnownDifference;
 use rcsim_protocol::phrases::counted_with_commas;
 use serde_json::{Value, json};
 
@@ -10,14 +10,14 @@ use crate::paint::Style;
 use crate::time::rounded;
 
 pub(super) fn row(run: &Summary) -> Option<AnswerRow> {
-    let lines = Vec::from_iter(Circumstances::of(run).differences.iter().map(|it| in_words(run, it)));
+    let lines = Vec::from_iter(run.circumstances.differences.iter().map(|it| in_words(run, it)));
     (!lines.is_empty()).then_some(AnswerRow { label: "simplified", lines, style: Style::Doubt })
 }
 
 /// The value of the key `known_differences`.
 pub(super) fn json(run: &Summary) -> Value {
     let object = |it: &KnownDifference| json!({ "kind": word(it), "text": in_words(run, it) });
-    Circumstances::of(run).differences.iter().map(object).collect()
+    run.circumstances.differences.iter().map(object).collect()
 }
 
 fn word(difference: &KnownDifference) -> &'static str {

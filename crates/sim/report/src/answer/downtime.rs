@@ -1,7 +1,7 @@
 //! The outages of a run in words: how long, when, which slots, and why.
 
 use rcsim_observe::impact::{DownCause, DownPhase, Downtime, ShardDowntime};
-use rcsim_observe::{Harm, Impact, Place, Summary};
+use rcsim_observe::{Harm, Place, Summary};
 use rcsim_protocol::SharedSort;
 use rcsim_protocol::phrases::counted_with_commas;
 
@@ -36,7 +36,7 @@ pub enum TimeDown<'a> {
 impl TimeDown<'_> {
     /// That of a finished run.
     pub fn of(run: &Summary) -> TimeDown<'_> {
-        let impact = Impact::of(run);
+        let impact = &run.impact;
         match (&impact.why_downtime_is_unknown, impact.downtimes.as_slice()) {
             (Some(why), _) => TimeDown::Unknown(why),
             (None, []) if !run.ending.has_served => TimeDown::Unknown("no cluster was formed"),
@@ -56,15 +56,15 @@ impl TimeDown<'_> {
 
 /// Whether a fault has made links slow or lossy, which can stop requests although no slot counts as down.
 pub fn has_degraded_links(run: &Summary) -> bool {
-    let started = run.faults.iter().filter(|fault| !fault.started_ns.is_empty());
+    let started = run.faults.iter().filter(|fault| !fault.executions.is_empty());
     started
-        .filter_map(|fault| fault.action_kind())
+        .filter_map(|fault| fault.kind)
         .any(|it| it.harm() == Some(Harm::DegradesLinks) && !it.needs_request())
 }
 
 pub(super) fn row(run: &Summary, has_details: bool) -> AnswerRow {
     let row = |style, line: String| AnswerRow::new("down", style, line);
-    let impact = Impact::of(run);
+    let impact = &run.impact;
     let total = match TimeDown::of(run) {
         TimeDown::Unknown(why) => return row(Style::Doubt, format!("not measured, because {why}")),
         TimeDown::NeverServed => return row(Style::Down, "some slots were never served".to_owned()),
@@ -149,7 +149,7 @@ fn cause(shards: &[&ShardDowntime], end_ns: u64, run: &Summary) -> String {
     let slots = slots_or_all(&slots_of(&mut shards.iter().map(|shard| &shard.slots)));
     let masters = distinct(&mut shards.iter().map(|shard| shard.master));
     // Without simulated clients, a master counts as cut off if it is in the minority, wherever the applications are.
-    let has_clients = run.names.clients.len() > run.judgement().applications().len();
+    let has_clients = run.names.clients.len() > run.applications.len();
     let what = match (shards[0].cause, past_tense(shards[0].cause, masters.len())) {
         (DownCause::FromStart, what) => return format!("{slots} {what}"),
         (DownCause::CutOff, what) if has_clients => format!("{what} from clients"),

@@ -10,7 +10,7 @@ use crate::paint::Style;
 use crate::time::{length, rounded, second_digits, stamp};
 
 pub(super) fn row(run: &Summary) -> Option<AnswerRow> {
-    let impact = Impact::of(run);
+    let impact = &run.impact;
     let CompetingElections { shards, first_ns, last_ns, .. } = impact.competing_elections?;
     let within = rounded(last_ns - first_ns);
     let at = stamp(first_ns, second_digits(run));
@@ -34,7 +34,7 @@ fn trial_in_words(trial: SlowerDisk, impact: &Impact) -> String {
 
 /// The value of the key `slower_disk`; `null` if none was tried.
 pub(super) fn slower_disk_json(run: &Summary) -> Value {
-    Impact::of(run).slower_disk.map_or(Value::Null, |trial| {
+    run.impact.slower_disk.map_or(Value::Null, |trial| {
         json!({
             "fsync_ms": millis(trial.fsync_ns),
             "down_ms": trial.outage.map(|outage| millis(outage.down_ns)),

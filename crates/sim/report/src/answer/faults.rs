@@ -2,8 +2,8 @@
 
 use std::cmp::Reverse;
 
+use rcsim_observe::Summary;
 use rcsim_observe::impact::{FaultImpact, FaultOutcome};
-use rcsim_observe::{Impact, Summary};
 use rcsim_protocol::SharedSort;
 use rcsim_protocol::phrases::{counted_with_commas, with_commas};
 
@@ -28,7 +28,7 @@ pub const fn outcome_in_words(outcome: FaultOutcome) -> &'static str {
 /// The lines of the table; none if no fault had a cost, or if the answer tells all about the only one. Without
 /// details, it has only the costliest faults.
 pub(crate) fn fault_table(run: &Summary, has_details: bool, width: usize) -> Vec<String> {
-    let all = &Impact::of(run).faults;
+    let all = &run.impact.faults;
     let is_told = !has_details && matches!(all.as_slice(), [only] if only.without_writes_ns > Some(0));
     if is_told || !all.iter().any(FaultImpact::has_cost) {
         return Vec::new();
@@ -54,7 +54,7 @@ pub(crate) fn fault_table(run: &Summary, has_details: bool, width: usize) -> Vec
 
 fn row(fault: &FaultImpact, run: &Summary) -> Vec<String> {
     let of_clients = |count| if run.names.clients.is_empty() { "–".to_owned() } else { with_commas(count) };
-    let is_loss_known = fault.lost_writes > 0 || Impact::of(run).why_losses_are_unknown.is_none();
+    let is_loss_known = fault.lost_writes > 0 || run.impact.why_losses_are_unknown.is_none();
     vec![
         format!("{}{}", run.faults[fault.fault].id, if fault.overlaps { " *" } else { "" }),
         stamp(fault.from_ns, second_digits(run)),

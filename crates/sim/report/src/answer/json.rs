@@ -13,7 +13,7 @@ use crate::time::millis_json;
 
 /// The figures of a run and the lines that show them. A figure that was not measured is `null`.
 pub fn to_json(run: &Summary) -> Value {
-    let impact = Impact::of(run);
+    let impact = &run.impact;
     let requests = impact.requests;
     let has_clients = !run.names.clients.is_empty();
     let are_losses_known = has_clients && impact.why_losses_are_unknown.is_none();
@@ -98,7 +98,7 @@ fn fault(fault: &FaultImpact, run: &Summary, are_losses_known: bool) -> Value {
     let entry = &run.faults[fault.fault];
     json!({
         "id": entry.id,
-        "kind": entry.kind,
+        "kind": entry.word(),
         "from_ms": millis(fault.from_ns),
         "until_ms": millis(fault.until_ns),
         "overlaps": fault.overlaps,
@@ -106,7 +106,7 @@ fn fault(fault: &FaultImpact, run: &Summary, are_losses_known: bool) -> Value {
         "no_writes_ms": fault.without_writes_ns.map(millis),
         "not_served": (!run.names.clients.is_empty()).then_some(fault.not_served),
         "lost_writes": are_losses_known.then_some(fault.lost_writes),
-        "lost_data_keys": Impact::of(run).lost_client_keys.map(|_| fault.lost_keys),
+        "lost_data_keys": run.impact.lost_client_keys.map(|_| fault.lost_keys),
         "failovers": fault.failovers,
         "outcome": fault.outcome.word(),
     })

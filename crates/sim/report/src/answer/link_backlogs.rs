@@ -1,7 +1,7 @@
 //! The row about bus messages that piled up in a node's memory.
 
 use rcsim_observe::Summary;
-use rcsim_observe::circumstances::{Circumstances, LinkBacklog};
+use rcsim_observe::circumstances::LinkBacklog;
 use serde_json::{Value, json};
 
 use super::json::millis;
@@ -11,7 +11,7 @@ use crate::time::{second_digits, stamp};
 
 /// The largest backlog.
 pub(super) fn row(run: &Summary) -> Option<AnswerRow> {
-    let all = &Circumstances::of(run).link_backlogs;
+    let all = &run.circumstances.link_backlogs;
     let largest = all.iter().rev().max_by_key(|backlog| backlog.peak_bytes)?;
     let mut line = format!("{}, from {}", in_words(run, largest), stamp(largest.from_ns, second_digits(run)));
     if all.len() > 1 {
@@ -41,5 +41,5 @@ pub(super) fn json(run: &Summary) -> Value {
             "until_ms": millis(backlog.until_ns),
         })
     };
-    Circumstances::of(run).link_backlogs.iter().map(object).collect()
+    run.circumstances.link_backlogs.iter().map(object).collect()
 }

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 
 use litemap::LiteMap;
 use rcsim_observe::impact::{DataLoss, KeyCount};
-use rcsim_observe::{Impact, Place, Summary};
+use rcsim_observe::{Place, Summary};
 use rcsim_protocol::SharedSort;
 use rcsim_protocol::phrases::{agreeing, counted_with_commas, with_commas};
 
@@ -42,7 +42,7 @@ pub fn lost_data_clause(count: KeyCount) -> Option<String> {
 }
 
 pub(super) fn lost(run: &Summary) -> AnswerRow {
-    let impact = Impact::of(run);
+    let impact = &run.impact;
     let mut row = lost_writes(run);
     let has_no_count =
         run.losses.is_empty() && (run.names.clients.is_empty() || impact.why_losses_are_unknown.is_some());
@@ -68,7 +68,7 @@ pub(super) fn lost(run: &Summary) -> AnswerRow {
 
 /// The largest losses of the data set.
 fn data_losses(run: &Summary) -> Vec<String> {
-    let mut losses: Vec<&DataLoss> = Impact::of(run).data_losses.iter().collect();
+    let mut losses: Vec<&DataLoss> = run.impact.data_losses.iter().collect();
     losses.shared_sort_by_key(|loss| Reverse(loss.count.keys));
     let line = |loss: &&DataLoss| {
         let master = run.names.place(loss.master);
@@ -85,7 +85,7 @@ fn data_losses(run: &Summary) -> Vec<String> {
 }
 
 fn lost_client_keys(run: &Summary) -> Option<String> {
-    let count = Impact::of(run).lost_client_keys.filter(|count| *count > 0)?;
+    let count = run.impact.lost_client_keys.filter(|count| *count > 0)?;
     let is = agreeing(count as usize, "is", "are");
     Some(format!("{} of these writes {is} missing at the end", counted_with_commas(count, "key")))
 }
@@ -93,11 +93,11 @@ fn lost_client_keys(run: &Summary) -> Option<String> {
 fn lost_writes(run: &Summary) -> AnswerRow {
     let row = |style, line: String| AnswerRow::new("lost", style, line);
     let writes = counted_with_commas(run.losses.len() as u64, "acknowledged write");
-    match (run.losses.len(), &Impact::of(run).why_losses_are_unknown) {
+    match (run.losses.len(), &run.impact.why_losses_are_unknown) {
         (0, _) if run.names.clients.is_empty() => {
             row(Style::Doubt, "not measured, because the scenario has no clients".to_owned())
         }
-        (0, Some(why)) if !run.judgement().applications().is_empty() => {
+        (0, Some(why)) if !run.applications.is_empty() => {
             row(Style::Doubt, format!("not judged, because {why}"))
         }
         (0, Some(why)) => row(Style::Doubt, format!("not measured, because {why}")),
@@ -105,7 +105,7 @@ fn lost_writes(run: &Summary) -> AnswerRow {
             let count = with_commas(run.clients.unreachable_acknowledged);
             row(Style::Down, format!("no acknowledged write so far, but {count} cannot be read"))
         }
-        (0, None) if Impact::of(run).evictions.is_some() => {
+        (0, None) if run.impact.evictions.is_some() => {
             row(Style::Doubt, "no acknowledged write, apart from those to evicted keys".to_owned())
         }
         (0, None) => row(Style::Good, "no acknowledged write".to_owned()),
@@ -137,7 +137,7 @@ pub(super) fn loss_causes(run: &Summary) -> Vec<String> {
 }
 
 pub(super) fn evicted(run: &Summary) -> Option<AnswerRow> {
-    let impact = Impact::of(run);
+    let impact = &run.impact;
     let evictions = impact.evictions.as_ref()?;
     let [first, last] = [evictions.first_ns, evictions.last_ns].map(|at_ns| stamp(at_ns, second_digits(run)));
     let line = format!(

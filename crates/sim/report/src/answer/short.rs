@@ -1,8 +1,7 @@
 //! The rows of a report on one screen. They leave out what says nothing, and what the lines above have said.
 
-use rcsim_observe::circumstances::Circumstances;
 use rcsim_observe::impact::Downtime;
-use rcsim_observe::{Event, Impact, Summary};
+use rcsim_observe::{Event, Summary};
 
 use super::lost::{loss_causes, lost};
 use super::{AnswerRow, at_the_end, downtime, node_problems, not_judged, occasional_rows};
@@ -31,7 +30,7 @@ pub(crate) struct Told {
 pub(crate) fn short_rows(run: &Summary, told: Told) -> Vec<AnswerRow> {
     let mut rows = vec![down(run, told)];
     rows.extend(writes::row(run));
-    if run.names.clients.is_empty() && !Impact::of(run).has_data_set {
+    if run.names.clients.is_empty() && !run.impact.has_data_set {
         let line = "not measured, nor are lost writes, because the scenario has no clients";
         rows.push(AnswerRow::new("requests", Style::Doubt, line));
     } else {
@@ -48,7 +47,7 @@ pub(crate) fn short_rows(run: &Summary, told: Told) -> Vec<AnswerRow> {
 
 fn down(run: &Summary, told: Told) -> AnswerRow {
     let mut row = downtime::row(run, false);
-    let outages = &Impact::of(run).downtimes;
+    let outages = &run.impact.downtimes;
     if outages.len() > 1 {
         let longest_ns = outages.iter().map(Downtime::length_ns).max().unwrap_or_default();
         row.lines[0] += &format!("; the longest took {}", rounded(longest_ns));
@@ -63,7 +62,7 @@ fn down(run: &Summary, told: Told) -> AnswerRow {
 fn served(run: &Summary) -> AnswerRow {
     let mut row = requests(run);
     // If all were served, the only details are slow and stale requests.
-    if Impact::of(run).requests.not_served() > 0 {
+    if run.impact.requests.not_served() > 0 {
         row.lines.truncate(1);
         row.lines.extend(request_caveats(run));
     }
@@ -71,7 +70,7 @@ fn served(run: &Summary) -> AnswerRow {
 }
 
 fn losses(run: &Summary, told: Told) -> Option<AnswerRow> {
-    let impact = Impact::of(run);
+    let impact = &run.impact;
     let mut row = lost(run);
     if told.key_count {
         row.lines.remove(0);
@@ -94,7 +93,7 @@ fn losses(run: &Summary, told: Told) -> Option<AnswerRow> {
 
 /// An election raises the current epoch for good, even if it fails. That is worth a row once the cluster is whole again.
 fn unwon_epoch(run: &Summary) -> Option<AnswerRow> {
-    let epoch = *Circumstances::of(run).current_epochs.iter().flatten().max()?;
+    let epoch = *run.circumstances.current_epochs.iter().flatten().max()?;
     let has = |is_meant: &dyn Fn(&Event) -> bool| run.records.iter().any(|record| is_meant(&record.event));
     let was_asked =
         has(&|event| matches!(event, Event::ElectionStarted { epoch: asked, .. } if *asked == epoch));

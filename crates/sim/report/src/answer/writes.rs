@@ -3,8 +3,8 @@
 use std::cmp::Reverse;
 
 use litemap::LiteMap;
+use rcsim_observe::Summary;
 use rcsim_observe::impact::{DownCause, DownPhase, Downtime};
-use rcsim_observe::{Impact, Summary};
 use rcsim_protocol::SharedSort;
 use rcsim_protocol::phrases::counted_with_commas;
 
@@ -17,7 +17,7 @@ use crate::time::{rounded, second_digits, stamp};
 
 /// `None` if the row `down` tells it all.
 pub(super) fn row(run: &Summary) -> Option<AnswerRow> {
-    let impact = Impact::of(run);
+    let impact = &run.impact;
     let (down_ns, total_ns) = impact.down_ns().zip(impact.without_writes_ns())?;
     let of_reads = by_cause(&impact.downtimes);
     let of_writes = by_cause(&impact.write_downtimes);

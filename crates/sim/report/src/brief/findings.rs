@@ -1,6 +1,6 @@
 //! The rows that come first below the verdict: the findings that its line does not spell out, and the cause.
 
-use rcsim_observe::{BinaryReport, FindingKind, JudgedFinding, Summary};
+use rcsim_observe::{BinaryReport, Finding, FindingKind, Summary};
 
 use super::Explained;
 use crate::answer::AnswerRow;
@@ -45,19 +45,17 @@ pub(super) fn further_misses(run: &Summary) -> Option<AnswerRow> {
 pub(super) fn cause(run: &Summary, explanation: Option<&Explained>) -> Option<AnswerRow> {
     let lines = match explanation {
         Some(explanation) => Vec::from_iter(explanation.causes.iter().take(CAUSES_SHOWN).cloned()),
-        None => {
-            Vec::from_iter(run.judged_findings().iter().find_map(|finding| cause_of_weakness(run, finding)))
-        }
+        None => Vec::from_iter(run.findings.iter().find_map(|finding| cause_of_weakness(run, finding))),
     };
     (!lines.is_empty()).then_some(AnswerRow { label: "cause", lines, style: Style::Heading })
 }
 
 /// The cause of the first known weakness that kept the cluster from recovering.
 pub(super) fn cause_of_lasting_weakness(run: &Summary) -> Option<String> {
-    let mut lasting = run.judged_findings().iter().filter(|finding| finding.kind == FindingKind::Liveness);
+    let mut lasting = run.findings.iter().filter(|finding| finding.kind == FindingKind::Liveness);
     lasting.find_map(|finding| cause_of_weakness(run, finding))
 }
 
-fn cause_of_weakness(run: &Summary, finding: &JudgedFinding) -> Option<String> {
+fn cause_of_weakness(run: &Summary, finding: &Finding) -> Option<String> {
     Some(format!("of {}: {}", finding.id, crate::attributions::cause(run, finding)?))
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use rcsim_observe::{Event, Impact, Record, Summary, Verdict};
+use rcsim_observe::{Event, Record, Summary, Verdict};
 use rcsim_protocol::phrases::agreeing;
 
 use super::{Explained, SCREEN_WIDTH, Topic};
@@ -69,7 +69,7 @@ impl Excerpt {
 
     /// The longest outage that a promotion has ended; `None` if there is none.
     pub(super) fn of_main_failover(run: &Summary, room: usize) -> Option<Excerpt> {
-        let replaced = Impact::of(run).downtimes.iter().filter(|outage| {
+        let replaced = run.impact.downtimes.iter().filter(|outage| {
             outage.shards.iter().any(|shard| shard.successor.is_some() && shard.successor != shard.master)
         });
         let outage = replaced.max_by_key(|outage| outage.length_ns())?;
@@ -158,11 +158,9 @@ impl Excerpt {
 
 fn count_faults(records: &[Record], run: &Summary) -> usize {
     let is_fault = |record: &&Record| match record.event {
-        Event::FaultStarted { fault } => run
-            .faults
-            .get(fault as usize)
-            .and_then(|ledger| ledger.action_kind())
-            .is_some_and(|kind| kind.is_fault()),
+        Event::FaultStarted { fault } => {
+            run.faults.get(fault as usize).and_then(|ledger| ledger.kind).is_some_and(|kind| kind.is_fault())
+        }
         _ => false,
     };
     records.iter().filter(is_fault).count()

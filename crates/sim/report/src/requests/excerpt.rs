@@ -66,15 +66,15 @@ pub(crate) fn excerpt(run: &Summary, most: usize, has_output: bool) -> Vec<(Opti
 
 /// The time in ns and the number of each fault and of each action of an operator.
 pub(super) fn fault_starts(run: &Summary) -> impl Iterator<Item = (u64, u32)> {
-    let faults = (0..).zip(&run.faults).filter(|(_, it)| it.action_kind() != Some(ActionKind::Exec));
-    faults.flat_map(|(number, it)| it.started_ns.iter().map(move |at_ns| (*at_ns, number)))
+    let faults = (0..).zip(&run.faults).filter(|(_, it)| it.kind != Some(ActionKind::Exec));
+    faults.flat_map(|(number, it)| it.starts_ns().map(move |at_ns| (at_ns, number)))
 }
 
 fn contents<'a>(requests: &'a RunRequests<'a>, has_output: bool) -> Vec<(u64, Content<'a>)> {
     let run = requests.run;
     let mut all = Vec::from_iter(fault_starts(run).map(|(at_ns, number)| (at_ns, Content::Fault(number))));
     if has_output {
-        for application in &run.details().applications {
+        for application in &run.applications {
             let lines = output(run, application, false).into_iter();
             all.extend(lines.map(|(at_ns, text)| (at_ns, Content::Printed(&application.name, text))));
         }
@@ -220,7 +220,7 @@ impl<'a> Row<'a> {
 
     fn text(&self, run: &Summary) -> String {
         let host = |name: &str| {
-            if run.judgement().applications().len() > 1 { format!("{name} ") } else { String::new() }
+            if run.applications.len() > 1 { format!("{name} ") } else { String::new() }
         };
         let more = (self.repeats > 0).then(|| {
             format!(

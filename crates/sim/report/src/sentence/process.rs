@@ -1,9 +1,8 @@
 //! Sentences for processes, their files, and faults.
 
-use rcsim_observe::Event;
-use rcsim_observe::circumstances::Circumstances;
 use rcsim_observe::reason::ExitCause;
-use rcsim_observe::summary::{FaultLedger, Names};
+use rcsim_observe::summary::Names;
+use rcsim_observe::{Event, FaultLedger};
 
 use super::{Interest, Sentence, Symbol, say};
 use crate::{fault, reason_text};
@@ -27,7 +26,7 @@ pub(super) fn process(event: &Event, names: &Names, faults: &[FaultLedger]) -> S
             say(Down, Story, "dies", "in a crash", reason_text::exit(*why))
         }
         Event::Exited { why } => say(Down, Story, "exits", "", reason_text::exit(*why)),
-        Event::Started { node, .. } if Circumstances::is_standalone(*node, names) => {
+        Event::Started { node, .. } if names.is_standalone(*node) => {
             say(Up, Story, "is", "up", "started without cluster mode")
         }
         Event::Started { fresh, .. } => say(
@@ -49,7 +48,7 @@ pub(super) fn process(event: &Event, names: &Names, faults: &[FaultLedger]) -> S
         Event::Resumed => say(Up, Story, "resumes", "(SIGCONT)", ""),
         Event::ClockJumped { by_ms } => say(Rest, Story, "sees", format!("its clock jump by {by_ms} ms"), ""),
         Event::FaultStarted { fault } => fault::started(faults.get(*fault as usize), *fault, names),
-        Event::FaultEnded { fault } => fault::ended(faults.get(*fault as usize), *fault),
+        Event::FaultEnded { fault } => fault::ended(faults.get(*fault as usize), *fault, names),
         Event::ProgramAsked { fault } => fault::asked(faults.get(*fault as usize), *fault),
         Event::ProgramEnded { fault, status } => fault::exited(faults.get(*fault as usize), *fault, *status),
         Event::Healed => say(Up, Story, "", "all network faults end", ""),

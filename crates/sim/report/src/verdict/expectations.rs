@@ -1,13 +1,13 @@
 //! Missed expectations as clauses of the verdict: what happened first, then what was expected.
 
-use rcsim_observe::{FindingKind, JudgedFinding, Shortfall, Summary};
+use rcsim_observe::{Finding, FindingKind, Shortfall, Summary};
 use rcsim_protocol::SharedSort;
 use rcsim_protocol::phrases::agreeing;
 
 /// The findings that say how an expectation was missed, the gravest first.
-pub fn shortfalls(run: &Summary) -> Vec<(&JudgedFinding, &Shortfall)> {
+pub fn shortfalls(run: &Summary) -> Vec<(&Finding, &Shortfall)> {
     let mut all = Vec::new();
-    for finding in run.judged_findings().iter().filter(|it| it.kind == FindingKind::Expectation) {
+    for finding in run.findings.iter().filter(|it| it.kind == FindingKind::Expectation) {
         all.extend(finding.facts.shortfall.as_ref().map(|shortfall| (finding, shortfall)));
     }
     all.shared_sort_by_key(|(finding, shortfall)| (shortfall.is_open, finding.facts.rank));
@@ -37,9 +37,7 @@ pub(super) fn clauses(run: &Summary) -> Vec<String> {
         }
     }
     // The assertion of a test is a finding without an entry among the expectations.
-    if clauses.is_empty()
-        && run.judged_findings().iter().any(|finding| finding.kind == FindingKind::Expectation)
-    {
+    if clauses.is_empty() && run.findings.iter().any(|finding| finding.kind == FindingKind::Expectation) {
         clauses.push("an expectation was not met".to_owned());
     }
     clauses

@@ -5,9 +5,9 @@
 
 use std::collections::BTreeMap;
 
-use rcsim_observe::circumstances::Circumstances;
-use rcsim_observe::summary::FaultLedger;
-use rcsim_observe::{ActionKind, ActionSubject, Event, Place, Process, Record, Summary, Verdict};
+use rcsim_observe::{
+    ActionKind, ActionSubject, Event, FaultLedger, Place, Process, Record, Summary, Verdict,
+};
 use rcsim_protocol::phrases::enumerated;
 
 use crate::narration::named;
@@ -18,13 +18,9 @@ use crate::requests::RunRequests;
 const LINES_SHOWN: usize = 5;
 /// The kinds of commands that are listed for an entry whose request never came.
 const COMMANDS_SHOWN: usize = 12;
-/// The separators between the sides of a network fault in its ledger.
-const SIGNS: [&str; 3] = ["|", "->", "<->"];
 
 const NO_EFFECT: &str = "had no effect";
 const UNFINISHED: &str = "did not finish";
-/// The kind of the ledger that stands for a nemesis without faults.
-const IDLE_NEMESIS: &str = "nemesis";
 
 /// A timeline entry without effect.
 pub(super) struct IdleFault {
@@ -40,14 +36,14 @@ pub(super) fn of(run: &Summary) -> Vec<IdleFault> {
     let mut idle = Vec::new();
     let mut stalled = Vec::new();
     for (number, fault) in (0..).zip(&run.faults).filter(|(_, fault)| fault.must_fire && !fault.fired()) {
-        let stalled_rollout = if fault.started_ns.is_empty() { rollout_of(run, fault) } else { None };
+        let stalled_rollout = if fault.executions.is_empty() { rollout_of(run, fault) } else { None };
         match stalled_rollout {
             Some(rollout) if stalled.contains(&rollout) => {}
             Some(rollout) => {
                 stalled.push(rollout);
                 idle.push(unfinished_rollout(run, rollout));
             }
-            None if fault.kind == IDLE_NEMESIS => idle.push(IdleFault {
+            None if fault.kind.is_none() => idle.push(IdleFault {
                 id: "the nemesis".to_owned(),
                 outcome: "drew no fault",
                 cause: "its limits leave no victim or no time".to_owned(),
@@ -77,10 +73,12 @@ fn rollout_of<'a>(run: &Summary, fault: &'a FaultLedger) -> Option<&'a str> {
 
 fn unfinished_rollout(run: &Summary, rollout: &str) -> IdleFault {
     let has_begun =
-        |fault: &&FaultLedger| !fault.started_ns.is_empty() && rollout_of(run, fault) == Some(rollout);
+        |fault: &&FaultLedger| !fault.executions.is_empty() && rollout_of(run, fault) == Some(rollout);
     let last_restart = run.faults.iter().filter(has_begun).rfind(|fault| fault.id.ends_with("-restart"));
-    let last_restart =
-        last_restart.and_then(|restart| Some((restart.targets.first()?, restart.started_ns[0])));
+    let last_restart = last_restart.and_then(|restart| {
+        let first = restart.executions.first()?;
+        Some((first.targets.first()?, first.start_ns))
+    });
     let stalled = |cause, remedy| IdleFault {
         id: rollout.to_owned(),
         outcome: UNFINISHED,
@@ -181,7 +179,7 @@ fn diagnose(run: &Summary, number: u32, fault: &FaultLedger) -> (String, &'stati
     let is_start = |event: &Event| *event == Event::FaultStarted { fault: number };
     let start = run.records.iter().position(|record| is_start(&record.event));
     let plain = |cause: &str, remedy| (cause.to_owned(), remedy);
-    let started_kind = if fault.started_ns.is_empty() { None } else { fault.action_kind() };
+    let started_kind = if fault.executions.is_empty() { None } else { fault.kind };
     let Some(kind) = started_kind else {
         return missing_request(run, fault).unwrap_or_else(|| {
             plain(
@@ -190,7 +188,8 @@ fn diagnose(run: &Summary, number: u32, fault: &FaultLedger) -> (String, &'stati
             )
         });
     };
-    if let Some(obstacle) = crate::fault::obstacle(fault) {
+    let overall = fault.overall();
+    if let Some(obstacle) = &overall.obstacle {
         return plain(obstacle, "change the cluster or the earlier faults, or choose another fault");
     }
     match kind.subject() {
@@ -211,18 +210,18 @@ fn diagnose(run: &Summary, number: u32, fault: &FaultLedger) -> (String, &'stati
         ActionSubject::Program => {
             plain("its terminal was still busy with an earlier program", "give it another terminal with `as`")
         }
-        _ if fault.targets.is_empty() => {
+        _ if overall.targets.is_empty() => {
             plain("its target matched no node at that time", "name another target")
         }
-        ActionSubject::Process if kind == ActionKind::Crash && fault.says.is_some() => plain(
+        ActionSubject::Process if fault.hits_child => plain(
             "no target had a forked child at that time",
             "schedule it during a save, a rewrite or a full sync",
         ),
         ActionSubject::Process
         | ActionSubject::Device
         | ActionSubject::Command
-        | ActionSubject::Expectations => match places(run, &fault.targets).as_slice() {
-            [] => other_host(run, kind, &fault.targets[0]),
+        | ActionSubject::Expectations => match places(run, &overall.targets).as_slice() {
+            [] => other_host(run, kind, &overall.targets[0]),
             places => node_fault(run, kind, places, start),
         },
     }
@@ -230,8 +229,7 @@ fn diagnose(run: &Summary, number: u32, fault: &FaultLedger) -> (String, &'stati
 
 /// An entry whose request never came. Libraries send other commands than their methods' names suggest.
 fn missing_request(run: &Summary, fault: &FaultLedger) -> Option<(String, &'static str)> {
-    let (_, awaited, nth) =
-        Circumstances::of(run).awaited_requests.iter().find(|(id, ..)| *id == fault.id)?;
+    let (_, awaited, nth) = run.circumstances.awaited_requests.iter().find(|(id, ..)| *id == fault.id)?;
     let mut cause = match nth {
         ..=1 => format!("no request matched `{awaited}` while it waited"),
         _ => format!("fewer than {nth} requests matched `{awaited}` while it waited"),
@@ -264,7 +262,7 @@ fn missing_request(run: &Summary, fault: &FaultLedger) -> Option<(String, &'stat
 
 /// A fault whose targets are clients or terminals.
 fn other_host(run: &Summary, kind: ActionKind, target: &String) -> (String, &'static str) {
-    let is_application = run.judgement().applications().iter().any(|it| it.name == *target);
+    let is_application = run.applications.iter().any(|it| it.name == *target);
     match kind {
         ActionKind::Restart if is_application => {
             (format!("{target} had not been killed"), "add `crash` first")
@@ -339,10 +337,8 @@ fn node_fault(
 }
 
 fn network_fault(run: &Summary, fault: &FaultLedger, start: Option<usize>) -> (String, &'static str) {
-    let sides: Vec<&[String]> = fault.targets.split(|target| SIGNS.contains(&target.as_str())).collect();
-    if fault.action_kind() == Some(ActionKind::Partition)
-        && sides.iter().filter(|side| !side.is_empty()).count() < 2
-    {
+    let sides = fault.overall().sides;
+    if fault.kind == Some(ActionKind::Partition) && sides.iter().filter(|side| !side.is_empty()).count() < 2 {
         return (
             "it has hosts on one side only".to_owned(),
             "put other hosts on a second side, such as `[\"*\"]`",
@@ -379,7 +375,7 @@ fn was_told_to_stop(run: &Summary, place: Place, before: usize) -> bool {
             && matches!(record.event, Event::Started { .. } | Event::ShutdownCancelled)
     };
     let stops_it = |fault: &FaultLedger| {
-        fault.action_kind() == Some(ActionKind::Stop) && fault.targets.contains(&run.names.place(place))
+        fault.kind == Some(ActionKind::Stop) && fault.targets().contains(&run.names.place(place))
     };
     let mut life = run.records[..before].iter().rev().take_while(|record| !is_new_process(record));
     life.any(|record| matches!(record.event, Event::FaultStarted { fault } if run.faults.get(fault as usize).is_some_and(stops_it)))

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use litemap::LiteMap;
 use rcsim_observe::reason::Departure;
 use rcsim_observe::summary::NodeSummary;
-use rcsim_observe::{Event, Names, Place, Summary};
+use rcsim_observe::{ClusterState, Event, Names, NodeStatus, Place, Summary};
 use rcsim_protocol::{Gather, NodeIx, SLOT_COUNT};
 use serde_json::{Map, Value};
 
@@ -81,18 +81,21 @@ fn nodes(run: &Summary) -> impl Iterator<Item = (Place, &NodeSummary)> + Clone {
 }
 
 fn is_running(node: &NodeSummary) -> bool {
-    matches!(node.role, "master" | "replica")
+    node.role.is_active()
 }
 
 fn has_slots(node: &NodeSummary) -> bool {
-    node.role == "master" && !node.slots.is_empty()
+    node.role == NodeStatus::Master && !node.slots.is_empty()
 }
 
 /// `Ending::down_views` lists every running node in state fail, except those that know no other node.
 fn alone(run: &Summary) -> Vec<Place> {
     let members: BTreeSet<Place> = run.ending.down_views.iter().map(|(place, _)| *place).gather();
     let is_alone = |(place, node): &(Place, &NodeSummary)| {
-        node.role == "master" && node.slots.is_empty() && node.state == "fail" && !members.contains(place)
+        node.role == NodeStatus::Master
+            && node.slots.is_empty()
+            && node.state == ClusterState::Fail
+            && !members.contains(place)
     };
     nodes(run).filter(is_alone).map(|(place, _)| place).collect()
 }
@@ -128,7 +131,7 @@ fn without_replica(run: &Summary, alone: &[Place], forgotten: &[Place]) -> Vec<P
     let has_real_servers = run.names.places.len() > run.nodes.len();
     let is_or_was_spare = |(place, node): (Place, &NodeSummary)| {
         let is_owner = outages.iter().any(|outage| outage.owners.contains(&place));
-        !is_owner && (node.role != "master" || alone.contains(&place))
+        !is_owner && (node.role != NodeStatus::Master || alone.contains(&place))
     };
     let had_replicas = nodes(run).any(is_or_was_spare) || run.coverage.contains_key("promoted");
     if is_down || has_real_servers || !had_replicas {
@@ -157,7 +160,7 @@ fn unlinked(run: &Summary) -> Vec<Place> {
     let masters: BTreeSet<&String> =
         run.nodes.iter().filter(|node| has_slots(node)).map(|node| &node.name).gather();
     let is_unlinked = |(place, node): &(Place, &NodeSummary)| {
-        node.role == "replica"
+        node.role == NodeStatus::Replica
             && node.master.as_ref().is_some_and(|master| masters.contains(master))
             && down_since_ns.get(place).is_some_and(|since_ns| since_ns + RECONNECT_NS <= run.sim_ns)
     };

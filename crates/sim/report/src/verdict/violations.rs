@@ -1,17 +1,17 @@
 //! Findings as clauses of the verdict: the effect first, then its code.
 
-use rcsim_observe::{FindingKind, JudgedFinding, Summary};
+use rcsim_observe::{Finding, FindingKind, Summary};
 use rcsim_protocol::phrases::enumerated;
 
 /// Maximum number of invariants, and of known weaknesses, that the verdict names; the others are counted.
 const NAMED: usize = 3;
 
 /// The meaning of a finding, then its code: `no replica took over in time (L4)`.
-pub fn finding_in_words(run: &Summary, finding: &JudgedFinding) -> String {
+pub fn finding_in_words(run: &Summary, finding: &Finding) -> String {
     let effect = match finding.facts.effect {
         Some(effect) => effect,
         None if finding.kind == FindingKind::Expectation => "an expectation was not met",
-        None => run.details().effect(&finding.id),
+        None => run.effect(&finding.id),
     };
     format!("{effect} ({})", finding.id)
 }
@@ -19,9 +19,9 @@ pub fn finding_in_words(run: &Summary, finding: &JudgedFinding) -> String {
 /// The violated invariants that no known weakness explains: `no replica took over in time (L4)`.
 pub(super) fn unexplained(run: &Summary) -> Vec<String> {
     let is_meant =
-        |finding: &&JudgedFinding| finding.kind != FindingKind::Expectation && finding.known_as.is_none();
+        |finding: &&Finding| finding.kind != FindingKind::Expectation && finding.known_as.is_none();
     shortened(
-        effects(run, run.judged_findings().iter().filter(is_meant)),
+        effects(run, run.findings.iter().filter(is_meant)),
         "more invariant was violated",
         "more invariants were violated",
     )
@@ -29,10 +29,9 @@ pub(super) fn unexplained(run: &Summary) -> Vec<String> {
 
 /// The known weaknesses that struck, each with its effects.
 pub(crate) fn known_weaknesses(run: &Summary) -> Vec<String> {
-    let names = distinct(run.judged_findings().iter().filter_map(|finding| finding.known_as));
+    let names = distinct(run.findings.iter().filter_map(|finding| finding.known_as));
     let clause = |name: &str| {
-        let effects =
-            effects(run, run.judged_findings().iter().filter(|finding| finding.known_as == Some(name)));
+        let effects = effects(run, run.findings.iter().filter(|finding| finding.known_as == Some(name)));
         format!("{} because of the known weakness W-{name}", enumerated(&effects, "and"))
     };
     shortened(
@@ -42,7 +41,7 @@ pub(crate) fn known_weaknesses(run: &Summary) -> Vec<String> {
     )
 }
 
-fn effects<'a>(run: &Summary, findings: impl Iterator<Item = &'a JudgedFinding>) -> Vec<String> {
+fn effects<'a>(run: &Summary, findings: impl Iterator<Item = &'a Finding>) -> Vec<String> {
     distinct(findings.map(|finding| finding_in_words(run, finding)))
 }
 

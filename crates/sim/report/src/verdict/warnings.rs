@@ -1,6 +1,6 @@
 //! What went wrong in a run although no invariant or expectation covers it. The verdict line of a pass names each.
 
-use rcsim_observe::{Application, Impact, Summary};
+use rcsim_observe::{Application, Summary};
 use rcsim_protocol::phrases::counted_with_commas;
 use serde_json::{Value, json};
 
@@ -64,13 +64,13 @@ impl WarningKind {
 impl Warning {
     /// Those of a run, whatever its verdict.
     pub fn all_of(run: &Summary) -> Vec<Warning> {
-        let requests = Impact::of(run).requests;
+        let requests = run.impact.requests;
         let of_cluster = match run.ending.has_served {
             false => Some(WarningKind::NoSlotServed),
             true => (requests.served == 0 && requests.due() > 0).then_some(WarningKind::NoRequestServed),
         };
         let mut all = Vec::from_iter(of_cluster.map(|kind| Warning { kind, text: kind.clause().to_owned() }));
-        for application in run.judgement().applications() {
+        for application in &run.applications {
             let texts = [
                 (WarningKind::ChildFailed, failed_children(application, run)),
                 (WarningKind::Stuck, stuck(application, run)),

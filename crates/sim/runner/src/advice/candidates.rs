@@ -1,7 +1,6 @@
 //! The changes that might prevent the losses of a run, the likeliest first. Only a trial shows whether they do.
 
-use rcsim_observe::circumstances::Circumstances;
-use rcsim_observe::impact::{DownCause, Impact};
+use rcsim_observe::impact::DownCause;
 use rcsim_observe::{EventKind, LossCause, Summary};
 use rcsim_protocol::Settings;
 use rcsim_protocol::settings::AppendFsync;
@@ -31,7 +30,7 @@ pub(super) fn for_losses(run: &Summary, scenario: &Scenario) -> Vec<Candidate> {
     let has = |causes: &[LossCause]| run.losses.iter().any(|loss| causes.contains(&loss.cause));
     let has_event = |kind: EventKind| run.coverage.contains_key(kind.name());
     let settings = common_settings(scenario);
-    let has_lost_data = !Impact::of(run).data_losses.is_empty();
+    let has_lost_data = !run.impact.data_losses.is_empty();
     let is_by_restart = has_lost_data || has(&[EmptySuccessor, FullResync, NoCopyLeft, OldSnapshot]);
     let has_bad_successor =
         has(&[StaleSuccessor, ForeignSuccessor]) || (has_lost_data && has_event(EventKind::Promoted));
@@ -54,9 +53,7 @@ pub(super) fn for_losses(run: &Summary, scenario: &Scenario) -> Vec<Candidate> {
             in_entries("-restart", "for", &time(timeout_ms.saturating_mul(2).saturating_add(ELECTION_MS))),
         ),
         (
-            has_long_syncs
-                && Impact::of(run).has_background_writes
-                && settings.repl_backlog_size < LARGE_BACKLOG,
+            has_long_syncs && run.impact.has_background_writes && settings.repl_backlog_size < LARGE_BACKLOG,
             set("repl-backlog-size", "1gb"),
         ),
         (
@@ -109,10 +106,9 @@ fn wait(scenario: &Scenario) -> Candidate {
 
 /// The longest block of a master that was down for it.
 fn longest_stall_ms(run: &Summary) -> u64 {
-    let shards = || {
-        Impact::of(run).downtimes.iter().flat_map(|it| &it.shards).filter(|it| it.cause == DownCause::Blocked)
-    };
-    let blocks = Circumstances::of(run).blocks.iter().filter(|(place, block)| {
+    let shards =
+        || run.impact.downtimes.iter().flat_map(|it| &it.shards).filter(|it| it.cause == DownCause::Blocked);
+    let blocks = run.circumstances.blocks.iter().filter(|(place, block)| {
         shards().any(|it| it.master == Some(*place) && (block.from_ns..block.until_ns).contains(&it.from_ns))
     });
     blocks.map(|(_, block)| block.longest_ns / 1_000_000).max().unwrap_or(0)

@@ -3,7 +3,7 @@
 //! A candidate saves its new epoch before the others hear of it. The longer that takes, the more candidates pick the same
 //! epoch, and each master votes for only one of them.
 
-use rcsim_observe::impact::{Downtime, Impact, SlowerDisk, TrialOutage};
+use rcsim_observe::impact::{Downtime, SlowerDisk, TrialOutage};
 use rcsim_observe::summary::{Summary, Verdict};
 use rcsim_scenario::{Distribution, Span};
 use rcsim_world::Servers;
@@ -28,7 +28,7 @@ pub(super) fn add(
     go_on: &dyn Fn() -> bool,
 ) {
     let has_recovered = outage_of(run).is_some_and(|outage| !outage.is_still_down);
-    if Impact::of(run).competing_elections.is_none() || !has_recovered {
+    if run.impact.competing_elections.is_none() || !has_recovered {
         return;
     }
     let Some(scenario) = changed(&[]).filter(|it| !it.runs_programs() && !it.draws_everything()) else {
@@ -48,13 +48,13 @@ pub(super) fn add(
         outage = trial.and_then(|(trial, _)| outage_of(&trial));
     }
     if go_on() {
-        Impact::amend(run, |impact| impact.slower_disk = Some(SlowerDisk::new(fsync_ns, outage)));
+        run.impact.slower_disk = Some(SlowerDisk::new(fsync_ns, outage));
     }
 }
 
 /// `None` if the run does not show it.
 fn outage_of(run: &Summary) -> Option<TrialOutage> {
-    let impact = Impact::of(run);
+    let impact = &run.impact;
     if run.verdict == Verdict::Unknown || impact.why_downtime_is_unknown.is_some() {
         return None;
     }

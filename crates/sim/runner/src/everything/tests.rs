@@ -1,8 +1,7 @@
 //! Tests of the plans for binaries and of the aimed faults that ambushes are made of.
 
 use rcsim_engine::Streams;
-use rcsim_observe::summary::FaultLedger;
-use rcsim_observe::{Summary, Verdict};
+use rcsim_observe::{FaultLedger, Summary, Verdict};
 use rcsim_protocol::Version;
 use rcsim_protocol::settings::Release;
 use rcsim_scenario::{Action, Argument, ConfigFile, Diagnostics, Predecessor, Scenario, Target, When};
@@ -166,7 +165,7 @@ fn a_reset_hits_one_connection_after_the_skipped_messages_and_ends_its_fault() {
         { "at": "1100ms", "network": { "between": ["n1", "n2"], "messages": "replication", "count": 1, "skip": 3, "reset": true } },
         { "when": { "since": ["end-of:network-1"] }, "command": { "node": "n1", "argv": ["PING"] } }"#);
     assert_eq!(run.verdict, Verdict::Passed);
-    let struck_s = fault(&run, "command-1").started_ns[0] / 1_000_000_000;
+    let struck_s = fault(&run, "command-1").executions[0].start_ns / 1_000_000_000;
     assert!((4..=5).contains(&struck_s), "the master sends a PING each second: {struck_s}");
     assert_eq!(seconds_of(&run, "replication-down"), [struck_s]);
     assert_eq!(seconds_of(&run, "partial-resync").len(), 1);

@@ -123,7 +123,7 @@ impl Progress {
         let mut missed = MissedExpectation::new(REPLY_ID.to_owned(), at_ns, &text, seen, Miss::Broken);
         let flaw = self.failure.as_ref().map(|(_, flaw)| flaw);
         missed.finding.places.extend(flaw.iter().flat_map(|it| &it.places));
-        missed.facts = FindingFacts {
+        missed.finding.facts = FindingFacts {
             slot: flaw.and_then(|it| it.slot),
             key: flaw.and_then(|it| it.key.clone()),
             entry: Some(entry.id.clone()),

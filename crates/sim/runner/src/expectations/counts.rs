@@ -1,7 +1,7 @@
 //! Counts operations, losses and findings, and compares the numbers with the expected ones.
 
 use rcsim_check::{OperationLog, WriteLedger, stale_reads};
-use rcsim_observe::JudgedFinding;
+use rcsim_observe::Finding;
 use rcsim_scenario::{ClientSpec, Count, LostWrites, Ratio};
 
 use super::{Tally, sentence};
@@ -49,8 +49,8 @@ pub(super) fn seen_often(count: Count, seen: u64) -> Result<String, String> {
     if count.allows(seen) { Ok(text) } else { Err(text) }
 }
 
-pub(super) fn shown(id: &str, findings: &[JudgedFinding]) -> Result<String, String> {
-    let named = |finding: &&JudgedFinding| finding.id == id || finding.known_as == Some(id);
+pub(super) fn shown(id: &str, findings: &[Finding]) -> Result<String, String> {
+    let named = |finding: &&Finding| finding.id == id || finding.known_as == Some(id);
     match findings.iter().filter(named).count() {
         0 => Err("it did not occur".to_owned()),
         times => Ok(format!("occurred {}", sentence::often(times as u64))),

@@ -103,10 +103,10 @@ fn add_failure(
 ) {
     let mut found = MissedExpectation::new(REPLY_ID.to_owned(), at_ns, &text, &seen, miss);
     let when = if application.is_some_and(|it| it.has_met_fault) { "after" } else { "without" };
-    found.facts.case = format!("expected: {text}; found {when} a fault: {case}");
-    found.facts.entry = Some(entry.id.clone());
-    found.facts.effect = Some(effect);
-    found.facts.shortfall = shortfall;
+    found.finding.facts.case = format!("expected: {text}; found {when} a fault: {case}");
+    found.finding.facts.entry = Some(entry.id.clone());
+    found.finding.facts.effect = Some(effect);
+    found.finding.facts.shortfall = shortfall;
     all.add_missed(text, seen, miss, found);
 }
 

@@ -1,14 +1,13 @@
 //! The ways in which an expectation can be missed, and the resulting verdict.
 
 use rcsim_observe::summary::Verdict;
-use rcsim_observe::{Finding, FindingFacts, FindingKind, JudgedFinding, Loss, Shortfall};
+use rcsim_observe::{Finding, FindingKind, Loss, Shortfall};
 
 /// A missed expectation.
 #[derive(Debug)]
 pub(crate) struct MissedExpectation {
     /// The finding for it.
     pub(crate) finding: Finding,
-    pub(crate) facts: FindingFacts,
     /// The minimum verdict of the run.
     pub(crate) verdict: Verdict,
 }
@@ -16,23 +15,19 @@ pub(crate) struct MissedExpectation {
 impl MissedExpectation {
     /// Sweeps store `expected` and `seen` in the case, so their phrases must not change.
     pub(super) fn new(id: String, at_ns: u64, expected: &str, seen: &str, miss: Miss) -> MissedExpectation {
-        let kind = FindingKind::Expectation;
         let text = format!("expected: {expected}; found: {seen}");
-        let finding =
-            Finding { id, kind, at_ns, places: Vec::new(), text, known_as: None, led_by: Vec::new() };
-        let case = format!("expected: {expected}; found: {seen}");
-        let facts = FindingFacts { case, ..FindingFacts::default() };
-        MissedExpectation { finding, facts, verdict: miss.verdict() }
+        let finding = Finding::new(id, FindingKind::Expectation, at_ns, text);
+        MissedExpectation { finding, verdict: miss.verdict() }
     }
 
     /// The findings for all misses of a run, in the same order, each with its rank.
-    pub(crate) fn into_findings(all: Vec<MissedExpectation>) -> Vec<JudgedFinding> {
+    pub(crate) fn into_findings(all: Vec<MissedExpectation>) -> Vec<Finding> {
         let count = all.len();
         let mut findings = Vec::new();
-        for (index, MissedExpectation { finding, mut facts, verdict }) in all.into_iter().enumerate() {
+        for (index, MissedExpectation { mut finding, verdict }) in all.into_iter().enumerate() {
             // A missed deadline is less grave than the other misses.
-            facts.rank = if verdict == Verdict::Liveness { count + index } else { index };
-            findings.push(JudgedFinding { finding, facts, attribution: None });
+            finding.facts.rank = if verdict == Verdict::Liveness { count + index } else { index };
+            findings.push(finding);
         }
         findings
     }
@@ -40,7 +35,7 @@ impl MissedExpectation {
     /// Adds what happened instead.
     pub(super) fn describe(&mut self, shortfall: Shortfall) {
         let is_open = self.verdict < Verdict::Liveness;
-        self.facts.shortfall = Some(Shortfall { is_open, ..shortfall });
+        self.finding.facts.shortfall = Some(Shortfall { is_open, ..shortfall });
     }
 
     /// Moves the finding to the time and place of the first loss, and adds its cause, so that its explanation starts
@@ -51,7 +46,7 @@ impl MissedExpectation {
         finding.at_ns = loss.noticed_ns;
         finding.places = loss.acknowledged_by.into_iter().chain([loss.owner]).collect();
         finding.text = format!("{}; cause of the first loss: {cause}", finding.text);
-        self.facts.case = format!("{}; cause of the first loss: {cause}", self.facts.case);
+        finding.facts.case = format!("{}; cause of the first loss: {cause}", finding.facts.case);
     }
 }
 

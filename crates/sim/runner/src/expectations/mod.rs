@@ -43,9 +43,9 @@ mod time_limit;
 mod unobservable;
 
 use rcsim_check::{BlindSpots, Dependence, OperationLog, WriteLedger, history, stale_reads};
-use rcsim_observe::summary::{ExpectationResult, FaultLedger};
+use rcsim_observe::summary::ExpectationResult;
 use rcsim_observe::{
-    Application, Consistency, ExpectationPosition, JudgedFinding, Record, Shortfall, Unjudged,
+    Application, Consistency, ExpectationPosition, FaultLedger, Finding, Record, Shortfall, Unjudged,
 };
 use rcsim_scenario::{Action, ClientSpec, Edge, EventFilter, Expectation, Scenario, Span};
 use rcsim_world::{CommandResult, EntryEdge, World};
@@ -353,7 +353,7 @@ impl Expectations {
                         found.trace_to(&loss);
                     }
                     found.describe(shortfall::of(&item, &seen));
-                    found.facts.expectation = Some(item.position);
+                    found.finding.facts.expectation = Some(item.position);
                     all.add_missed(text, seen, miss, found);
                 }
             }
@@ -368,8 +368,8 @@ impl Expectations {
                 (Err(seen), None, None) => {
                     let mut found =
                         MissedExpectation::new(REPLY_ID.to_owned(), at_ns, &text, &seen, Miss::Broken);
-                    found.facts.entry = Some(entry);
-                    found.facts.shortfall = shortfall;
+                    found.finding.facts.entry = Some(entry);
+                    found.finding.facts.shortfall = shortfall;
                     all.add_missed(text, seen, Miss::Broken, found);
                 }
             }
@@ -414,7 +414,7 @@ impl ExpectationResults {
         faults: &[FaultLedger],
         is_drawn: &dyn Fn(&str) -> bool,
     ) {
-        let is_tried = faults.iter().any(|it| is_drawn(&it.id) && !it.started_ns.is_empty());
+        let is_tried = faults.iter().any(|it| is_drawn(&it.id) && !it.executions.is_empty());
         self.is_inconclusive |= !(is_drawn(id) && is_tried);
         self.add_spoilt(id, format!("the trigger of {id} fires"), reason);
     }
@@ -472,7 +472,7 @@ pub(crate) struct ClientResults<'a> {
 pub(crate) struct RunEnd<'a> {
     pub(crate) world: &'a World,
     pub(crate) now_ns: u64,
-    pub(crate) findings: &'a [JudgedFinding],
+    pub(crate) findings: &'a [Finding],
     pub(crate) operations: &'a OperationLog,
     pub(crate) clients: &'a [ClientSpec],
     pub(crate) ledger: &'a WriteLedger,

@@ -1,16 +1,13 @@
 //! Finds the expectation that belongs to a finding.
 
-use rcsim_observe::{ExpectationPosition, JudgedFinding};
+use rcsim_observe::{ExpectationPosition, Finding};
 use rcsim_scenario::{Action, Entry, Expectation, Scenario};
 
 use super::miss::Miss;
 
 /// The expectation of the scenario to which a finding belongs. `None` if the finding is about an invariant, a reply
 /// or a program.
-pub fn expectation_of_finding<'a>(
-    scenario: &'a Scenario,
-    finding: &JudgedFinding,
-) -> Option<&'a Expectation> {
+pub fn expectation_of_finding<'a>(scenario: &'a Scenario, finding: &Finding) -> Option<&'a Expectation> {
     let ExpectationPosition { check, index } = finding.facts.expectation.as_ref()?;
     match check {
         None => scenario.expect.get(*index),

@@ -65,7 +65,7 @@ pub(super) fn obstacle_to_losses(spec: &Expectation, ledger: &WriteLedger) -> Op
 /// The first timeline entry that never acted although its trigger may have come unseen: its id, and the reason. The
 /// user's entries come before drawn ones.
 pub(super) fn stalled_entry(end: &RunEnd<'_>) -> Option<(String, String)> {
-    let started = end.faults.iter().filter(|ledger| !ledger.started_ns.is_empty());
+    let started = end.faults.iter().filter(|ledger| !ledger.executions.is_empty());
     let acted: BTreeSet<&str> = started.map(|ledger| ledger.id.as_str()).gather();
     let waiting = end.world.plan().iter().filter(|entry| !acted.contains(entry.id.as_str()));
     let stalled = waiting.filter_map(|entry| Some((entry, obstacle_to_trigger(&entry.when, end)?)));
@@ -141,15 +141,10 @@ mod tests {
             ("nemesis-7-random-commands", "mine", vec![1], true),
             ("mine", "nemesis-1-crash", vec![1], true),
         ] {
-            let ledger = crate::expectations::FaultLedger {
-                id: other.to_owned(),
-                kind: "crash".to_owned(),
-                targets: Vec::new(),
-                says: None,
-                started_ns,
-                must_fire: false,
-                effect: std::collections::BTreeMap::new(),
-            };
+            let execution = |start_ns| rcsim_observe::FaultExecution { start_ns, ..Default::default() };
+            let executions = started_ns.into_iter().map(execution).collect();
+            let ledger =
+                rcsim_observe::FaultLedger { id: other.to_owned(), executions, ..Default::default() };
             let mut all = crate::expectations::ExpectationResults::default();
             all.add_stalled(id, "it cannot be observed".to_owned(), &[ledger], &|id| id != "mine");
             assert_eq!((all.is_inconclusive, all.unjudged.len()), (expected, 1), "{id}, {other}");

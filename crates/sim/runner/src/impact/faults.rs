@@ -10,7 +10,7 @@ use std::ops::Range;
 
 use rcsim_observe::impact::{Downtime, FaultImpact, FaultOutcome};
 use rcsim_observe::summary::Failover;
-use rcsim_observe::{ActionKind, Event, Harm, LossCause, Record};
+use rcsim_observe::{ActionKind, Event, FaultLedger, Harm, LossCause, Record};
 use rcsim_protocol::SharedSort;
 use rcsim_scenario::Entry;
 
@@ -72,7 +72,9 @@ impl FaultLog {
             }
         } else if is_start {
             entry.active.push_back(self.executions.len());
-            self.active_stops.extend((entry.kind == ActionKind::Stop).then_some(self.executions.len()));
+            if entry.kind == ActionKind::Stop {
+                self.active_stops.push_back(self.executions.len());
+            }
             self.executions.push(Execution { fault, is_fault: true, from_ns, until_ns: u64::MAX });
             self.active_faults += 1;
             self.active_cuts += usize::from(is_cut);
@@ -118,13 +120,14 @@ impl FaultLog {
     }
 
     /// The cost of each fault in a run that ends at `end_ns`.
-    pub(super) fn divide(&self, costs: &Costs<'_>, end_ns: u64) -> Vec<FaultImpact> {
+    pub(super) fn divide(&self, ledgers: &[FaultLedger], costs: &Costs<'_>, end_ns: u64) -> Vec<FaultImpact> {
         let counts = |execution: &&Execution| {
             let may_harm =
                 self.entries[execution.fault].disturbs || costs.has_deletion_after(execution.from_ns);
             execution.is_fault || may_harm && costs.is_quiet_at(execution.from_ns)
         };
-        let executions: Vec<&Execution> = self.executions.iter().filter(counts).collect();
+        let executions: Vec<Execution> =
+            self.executions.iter().filter(counts).map(|it| it.with_recorded_end(ledgers)).collect();
         let starts_ns: Vec<u64> = executions.iter().map(|execution| execution.from_ns).collect();
         let mut impacts = Vec::new();
         let mut covered_ns = 0;
@@ -139,6 +142,20 @@ impl FaultLog {
             }
         }
         impacts
+    }
+}
+
+impl Execution {
+    /// While the run goes on, only the number of active faults matters, so `observe` lets the oldest one end first. The
+    /// ledger knows which one it was.
+    fn with_recorded_end(&self, ledgers: &[FaultLedger]) -> Execution {
+        let ledger = &ledgers[self.fault];
+        // A `stop` has ended with its process.
+        if !self.is_fault || ledger.kind == Some(ActionKind::Stop) {
+            return self.clone();
+        }
+        let end_ns = ledger.execution_at(self.from_ns).and_then(|execution| execution.end_ns);
+        Execution { until_ns: end_ns.unwrap_or(u64::MAX), ..*self }
     }
 }
 

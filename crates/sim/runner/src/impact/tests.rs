@@ -16,7 +16,7 @@ fn impact(clients: &str, timeline: &str) -> Impact {
     );
     let scenario = rcsim_scenario::parse(&text, "x", &crate::vocabulary());
     let run = crate::run(&scenario.unwrap_or_else(|errors| panic!("{errors}")), &Options::seeded(1));
-    Impact::of(&run).clone()
+    run.impact.clone()
 }
 
 fn tenths(ns: u64) -> u64 {

@@ -2,8 +2,7 @@
 //! that show only in the whole run.
 
 use rcsim_observe::circumstances::KnownDifference;
-use rcsim_observe::summary::FaultLedger;
-use rcsim_observe::{EventKind, Place, WorldView};
+use rcsim_observe::{EventKind, FaultLedger, Place, WorldView};
 use rcsim_scenario::{Action, Argument, Entry, ReplyPattern};
 use rcsim_world::{At, World};
 
@@ -19,7 +18,7 @@ pub(super) fn touched(world: &World, view: At<'_>, faults: &[FaultLedger]) -> Ve
     if saturates_real_nodes(nodes, suspicions) {
         all.push(KnownDifference::ProcessorTime);
     }
-    let has_run = |entry: &&Entry| faults.iter().any(|it| it.id == entry.id && !it.started_ns.is_empty());
+    let has_run = |entry: &&Entry| faults.iter().any(|it| it.id == entry.id && !it.executions.is_empty());
     let mut expected = world.plan().iter().filter_map(|entry| Some((entry, expected_reply(entry)?)));
     let is_model = |place: u32| view.node(Place(place)).is_some_and(|node| !node.is_binary());
     if let Some((entry, command)) = expected.find(|(entry, _)| has_run(entry))

@@ -1,4 +1,4 @@
-//! What the nodes believe at the end of a run, as far as the released summary has no field for it.
+//! What the nodes believe at the end of a run, for the circumstances of its summary.
 
 use rcsim_observe::{Ending, NoService, NodeView, Place, WorldView};
 use rcsim_protocol::{Epoch, NodeIx, Slot};

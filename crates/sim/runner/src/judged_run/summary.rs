@@ -6,10 +6,10 @@ use rcsim_check::{Checks, LostKeys, OperationLog, Scope, StaleRead, history, inv
 use rcsim_engine::Engine;
 use rcsim_observe::binaries::BinaryReport;
 use rcsim_observe::circumstances::Circumstances;
-use rcsim_observe::summary::{FaultLedger, Summary, Verdict};
+use rcsim_observe::summary::{Summary, Verdict};
 use rcsim_observe::{
-    Application, ClientFailure, Consistency, Ending, InvariantGuide, JudgedFinding, Judgement, Loss,
-    Operation, Place, Record, RunDetails, WorldView,
+    Application, ClientFailure, Consistency, Ending, FaultLedger, Finding, InvariantGuide, Judgement, Loss,
+    Names, Operation, Place, Record, WorldView,
 };
 use rcsim_protocol::SharedSort;
 use rcsim_scenario::{Action, Expectation, Scenario};
@@ -46,7 +46,7 @@ impl JudgedRun {
             operations: take(&mut self.operations),
         };
         let summary = collected.summarize(&self.engine, &self.options, &self.impact, &mut self.judge);
-        self.unjudged_expectations.clone_from(&summary.details().unchecked);
+        self.unjudged_expectations.clone_from(&summary.unchecked);
         summary
     }
 
@@ -100,17 +100,12 @@ impl Collected {
             client_failures: &client_failures,
             losses: &end.losses,
             lost_keys: end.lost_keys.as_ref(),
+            faults: &end.faults,
             failovers: &failovers,
             applications: &end.tallies,
         };
-        let mut details = RunDetails::default();
-        details.impact = Some(meter.measure(&measured, judge, world, now_ns));
-        details.circumstances = end.circumstances(&operations);
-        details.applications = end.applications;
-        details.unchecked = unjudged;
-        details.is_aborted = judge.is_aborted();
-        details.best_confirmation = judge.ledger().best_confirmation();
-        details.catalogue = catalogue();
+        let impact = meter.measure(&measured, judge, world, now_ns);
+        let circumstances = end.circumstances(&operations);
 
         let mut summary = Summary {
             scenario: world.scenario().name.clone(),
@@ -120,7 +115,7 @@ impl Collected {
             sim_ns: now_ns,
             events: engine.handled(),
             messages: world.message_count(),
-            findings: Vec::new(),
+            findings,
             faults: end.faults,
             coverage: world.coverage().clone(),
             programs: world.programs().to_vec(),
@@ -138,9 +133,16 @@ impl Collected {
                 true => take(operations.unpacked_mut()).into_iter().chain(end.unfinished).collect(),
                 false => Vec::new(),
             },
-            names: world.names(),
+            names: Names { standalone_servers: standalone_servers(world.scenario()), ..world.names() },
+            judgement: judgement(judge, world, now_ns),
+            impact,
+            circumstances,
+            applications: end.applications,
+            unchecked: unjudged,
+            is_aborted: judge.is_aborted(),
+            best_confirmation: judge.ledger().best_confirmation(),
+            catalogue: catalogue(),
         };
-        summary.set_judgement(judgement(judge, world, now_ns), details, findings);
         end.tallies.iter().for_each(|tally| applications::add_requests(tally, &mut summary));
         summary
     }
@@ -152,7 +154,7 @@ struct FinalState<'a> {
     now_ns: u64,
     options: &'a Options,
     /// The violations of invariants.
-    findings: Vec<JudgedFinding>,
+    findings: Vec<Finding>,
     losses: Vec<Loss>,
     lost_keys: Option<LostKeys>,
     ending: Ending,
@@ -186,7 +188,10 @@ impl<'a> FinalState<'a> {
         let ending = judge.ending(&view);
         let evictions = judge.ledger().evictions();
         let mut faults = world.ledgers();
-        faults.extend(scenario.nemesis.is_some().then(crate::nemesis::idle_ledger));
+        // A nemesis stays in the plan only if it has drawn no fault.
+        if scenario.nemesis.is_some() {
+            faults.push(crate::nemesis::idle_ledger());
+        }
         let stale = stale_reads(operations, &losses, evictions);
         let unfinished = world.unfinished_operations(now_ns);
         let consistency = (options.history || expects_linearizability(scenario))
@@ -236,8 +241,8 @@ impl<'a> FinalState<'a> {
     /// `expected` is `None` for a run that has no expectations to judge, because a test steers it.
     fn verdict(&self, expected: Option<&ExpectationResults>) -> Verdict {
         let FinalState { world, options, .. } = *self;
-        let findings = self.findings.iter().map(|judged| &judged.finding);
-        let counting = findings.filter(|finding| excuse(world.scenario(), options, finding).is_none());
+        let counting =
+            self.findings.iter().filter(|finding| excuse(world.scenario(), options, finding).is_none());
         let mut verdict = verdict(counting, &self.faults);
         let Some(expected) = expected else { return verdict };
         // A run that was shortened on purpose may end before its cluster exists.
@@ -280,8 +285,20 @@ fn judgement(judge: &Judge, world: &World, now_ns: u64) -> Judgement {
         .iter()
         .filter(|it| has_replies || it.scope != Scope::BinaryReplies)
         .filter(|it| has_cluster || Checks::needs_no_cluster(it));
-    Judgement::new(judge.unjudged(&world.at(now_ns)), judge.attributions().to_vec())
-        .of_invariants(applicable.map(|invariant| invariant.id).collect())
+    Judgement {
+        invariants: applicable.map(|invariant| invariant.id).collect(),
+        unjudged: judge.unjudged(&world.at(now_ns)),
+        attributions: judge.attributions().to_vec(),
+    }
+}
+
+fn standalone_servers(scenario: &Scenario) -> Vec<Place> {
+    let cluster = &scenario.cluster;
+    let members = (0..).map(Place).zip(cluster.members());
+    members
+        .filter(|(_, member)| cluster.standalone_role(&member.name).is_some())
+        .map(|(place, _)| place)
+        .collect()
 }
 
 fn catalogue() -> Vec<InvariantGuide> {
@@ -291,12 +308,6 @@ fn catalogue() -> Vec<InvariantGuide> {
 
 fn circumstances_of_plan(world: &World) -> Circumstances {
     let mut all = Circumstances::default();
-    let cluster = &world.scenario().cluster;
-    for (member, index) in cluster.members().iter().zip(0..) {
-        if cluster.standalone_role(&member.name).is_some() {
-            all.standalone_servers.push(Place(index));
-        }
-    }
     for entry in world.plan().iter() {
         let awaited = entry.when.request().map(|(filter, nth)| (entry.id.clone(), filter.to_string(), nth));
         all.awaited_requests.extend(awaited);

@@ -29,7 +29,7 @@ use crate::event::{TerminalIx, WorldEvent};
 use crate::io::{Io, host_of};
 use crate::payload::Payload;
 use crate::terminals::{Terminals, expand_argument, note_silent_nodes};
-use crate::timeline::ClusterContext;
+use crate::timeline::{ClusterContext, ExecutionId};
 use crate::view::EntryRun;
 use entry_ids::EntryIds;
 use procedure::Procedure;
@@ -59,7 +59,7 @@ pub(crate) struct FaultContext<'a> {
 /// A fault that has started and needs to be undone.
 #[derive(Clone, Debug)]
 struct StartedFault {
-    entry: usize,
+    execution: ExecutionId,
     /// The steps that end the fault; empty once the fault has ended.
     undo: Vec<Undo>,
 }
@@ -94,7 +94,7 @@ impl Faults {
         let plan = cluster.io.plan.clone();
         let entry = &plan[run.entry];
         cluster.triggers.on_entry_run(run, &plan, cluster.schedule);
-        cluster.record_entry_start(run.entry);
+        let execution = cluster.record_entry_start(run.entry);
         if let Some(program) = entry.program() {
             cluster.io.release_requests(run.entry, cluster.schedule);
             // The entry ends when its program exits.
@@ -104,7 +104,6 @@ impl Faults {
             cluster.io.journal.real_server_warnings.push(format!("{why}; {} acts without it", entry.id));
         }
         let undo = self.perform_action(&entry.action, run, cx);
-        cx.cluster.ledger.compare_targets(run.entry);
         note_silent_nodes(&mut cx.cluster);
         if self.procedures.iter().any(|it| it.entry() == run.entry) {
             return self.continue_procedure(run.entry, cx);
@@ -115,13 +114,13 @@ impl Faults {
             cx.cluster.io.release_requests(run.entry, cx.cluster.schedule);
         }
         if undo.is_empty() {
-            return cx.cluster.record_entry_end(run.entry);
+            return cx.cluster.record_entry_end(execution);
         }
         if let Some(duration) = entry.action.length().or(entry.action.grace()) {
             cx.cluster.schedule.after(duration, WorldEvent::EndFault { fault: self.started.len() as u32 });
         }
         self.active.insert(self.started.len());
-        self.started.push(StartedFault { entry: run.entry, undo });
+        self.started.push(StartedFault { execution, undo });
     }
 
     /// Executes the entries that wait for these replies, before their receiver can react to them.
@@ -141,8 +140,8 @@ impl Faults {
         while let Some(index) = self.procedures.iter().position(|it| it.entry() == entry)
             && self.procedures[index].advance(&mut self.console_command_count, &mut cx.cluster)
         {
-            self.procedures.remove(index);
-            cx.cluster.record_entry_end(entry);
+            let procedure = self.procedures.remove(index);
+            cx.cluster.record_entry_end(procedure.execution());
         }
     }
 
@@ -198,12 +197,13 @@ impl Faults {
 
     /// Undoes a fault, unless it has already ended. `index` is its position in the list of started faults.
     pub(crate) fn end_fault(&mut self, index: usize, cx: &mut FaultContext<'_>) {
-        let entry = self.started[index].entry;
+        let execution = self.started[index].execution;
+        let entry = execution.entry;
         let steps = std::mem::take(&mut self.started[index].undo);
         if self.active.remove(&index) {
             steps.into_iter().for_each(|step| step.apply(entry, cx));
             cx.cluster.io.requests.set_misleading(entry, &[]);
-            cx.cluster.record_entry_end(entry);
+            cx.cluster.record_entry_end(execution);
         }
     }
 
@@ -296,7 +296,10 @@ impl Faults {
     ) {
         match procedure {
             Ok(procedure) => self.procedures.push(procedure),
-            Err(obstacle) => cx.ledger.note_obstacle(run.entry, obstacle),
+            Err(obstacle) => {
+                let execution = cx.ledger.latest_execution(run.entry);
+                cx.ledger.note_obstacle(execution, obstacle, cx.schedule.now());
+            }
         }
     }
 
@@ -343,13 +346,13 @@ impl Faults {
         let hosts = select_target_hosts(who, run, &mut cx.cluster);
         let resumes_target = |step: &mut Undo| matches!(step, Undo::Resume(host, _) if hosts.contains(host));
         self.active.retain(|index| {
-            let StartedFault { entry, undo } = &mut self.started[*index];
+            let StartedFault { execution, undo } = &mut self.started[*index];
             for step in undo.extract_if(.., resumes_target) {
                 cx.cluster.ledger.count_effect(run.entry, "processes", 1);
-                step.apply(*entry, cx);
+                step.apply(execution.entry, cx);
             }
             if undo.is_empty() {
-                cx.cluster.record_entry_end(*entry);
+                cx.cluster.record_entry_end(*execution);
             }
             !undo.is_empty()
         });

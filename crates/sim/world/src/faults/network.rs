@@ -1,6 +1,7 @@
 //! Faults of the network: partitions, cuts and degraded links. Each function returns the steps that undo its fault.
 
 use rcsim_devices::{Degradation, HostIx, RuleAim, RuleId};
+use rcsim_observe::Direction;
 use rcsim_protocol::bus::MessageKind;
 use rcsim_scenario::{Action, Aim, Target, Traffic};
 
@@ -15,7 +16,7 @@ pub(super) fn start_partition(
     run: EntryRun,
     cx: &mut ClusterContext<'_>,
 ) -> Vec<Undo> {
-    let sides = resolve_and_record_sides(sides, "|", run, cx);
+    let sides = resolve_and_record_sides(sides, Direction::Across, run, cx);
     let rule = cx.io.network.partition(&sides);
     track_network_rule(rule, run, cx)
 }
@@ -27,7 +28,7 @@ pub(super) fn cut_one_way(
     run: EntryRun,
     cx: &mut ClusterContext<'_>,
 ) -> Vec<Undo> {
-    let sides = resolve_and_record_sides(&[vec![from.clone()], vec![to.clone()]], "->", run, cx);
+    let sides = resolve_and_record_sides(&[vec![from.clone()], vec![to.clone()]], Direction::OneWay, run, cx);
     let rule = cx.io.network.cut(&sides[0], &sides[1]);
     track_network_rule(rule, run, cx)
 }
@@ -40,8 +41,8 @@ pub(super) fn degrade_links(
     run: EntryRun,
     cx: &mut ClusterContext<'_>,
 ) -> Vec<Undo> {
-    let separator = if is_one_way { "->" } else { "<->" };
-    let sides = resolve_and_record_sides(&[vec![one.clone()], vec![other.clone()]], separator, run, cx);
+    let direction = if is_one_way { Direction::OneWay } else { Direction::BothWays };
+    let sides = resolve_and_record_sides(&[vec![one.clone()], vec![other.clone()]], direction, run, cx);
     let mut how = to_degradation(action);
     if let Some(Aim::Messages(aim)) = cx.io.plan[run.entry].aim {
         how.aim = Some(RuleAim { skip: aim.skip, skip_bytes: aim.skip_bytes, resets: aim.resets });
@@ -60,15 +61,15 @@ pub(super) fn degrade_links(
     track_network_rule(rule, run, cx)
 }
 
-/// Resolves the sides of a network fault to hosts, and records them in the ledger with `separator` between them.
+/// Resolves the sides of a network fault to hosts, and records them in the ledger.
 pub(super) fn resolve_and_record_sides(
     sides: &[Vec<Target>],
-    separator: &str,
+    direction: Direction,
     run: EntryRun,
     cx: &mut ClusterContext<'_>,
 ) -> Vec<Vec<HostIx>> {
     let sides = cx.members().resolve_sides(sides, run);
-    cx.ledger.record_sides(run.entry, &sides, separator, cx.io);
+    cx.ledger.record_sides(run.entry, &sides, direction, cx.io);
     sides
 }
 

@@ -10,7 +10,7 @@ use rcsim_scenario::{Address, DiskContents, RestartChange};
 
 use crate::event::WorldEvent;
 use crate::io::host_of;
-use crate::timeline::ClusterContext;
+use crate::timeline::{ClusterContext, ExecutionId};
 
 /// Between two looks at a step that takes time.
 const POLL_INTERVAL: Span = Span::from_millis(1);
@@ -42,7 +42,7 @@ pub(super) enum Step {
 
 #[derive(Clone, Debug)]
 pub(super) struct Procedure {
-    entry: usize,
+    execution: ExecutionId,
     steps: VecDeque<Step>,
     /// When the first step began.
     since: Option<Nanos>,
@@ -53,19 +53,23 @@ pub(super) struct Procedure {
 }
 
 impl Procedure {
-    pub(super) fn new(entry: usize, steps: Vec<Step>, rule: Option<RuleId>) -> Procedure {
-        Procedure { entry, steps: steps.into(), since: None, rule, last_batch: Vec::new() }
+    pub(super) fn new(execution: ExecutionId, steps: Vec<Step>, rule: Option<RuleId>) -> Procedure {
+        Procedure { execution, steps: steps.into(), since: None, rule, last_batch: Vec::new() }
     }
 
     pub(super) fn entry(&self) -> usize {
-        self.entry
+        self.execution.entry
+    }
+
+    pub(super) fn execution(&self) -> ExecutionId {
+        self.execution
     }
 
     /// Lets it finish as soon as it can.
     pub(super) fn hurry(&mut self, cx: &mut ClusterContext<'_>) {
         for step in self.steps.iter_mut().filter(|step| matches!(step, Step::Rest(_))) {
             *step = Step::Rest(Some(Nanos::ZERO));
-            cx.schedule.after(Span::ZERO, WorldEvent::Procedure { entry: self.entry as u32 });
+            cx.schedule.after(Span::ZERO, WorldEvent::Procedure { entry: self.execution.entry as u32 });
         }
     }
 
@@ -81,19 +85,19 @@ impl Procedure {
                         Some(cx.schedule.now() + POLL_INTERVAL)
                     };
                     if let Some(next) = next {
-                        cx.schedule.at(next, WorldEvent::Procedure { entry: self.entry as u32 });
+                        cx.schedule.at(next, WorldEvent::Procedure { entry: self.execution.entry as u32 });
                     }
                     self.steps.push_front(step);
                     return false;
                 }
                 Err(obstacle) => {
-                    cx.ledger.note_obstacle(self.entry, obstacle);
+                    cx.ledger.note_obstacle(self.execution, obstacle, cx.schedule.now());
                     self.steps.retain(|step| matches!(step, Step::Restart(_)));
                     self.release(cx);
                 }
             }
             self.since = None;
-            cx.io.journal.awaited_results.retain(|(entry, _)| *entry != self.entry as u32);
+            cx.io.journal.awaited_results.retain(|(entry, _)| *entry != self.execution.entry as u32);
         }
         true
     }
@@ -119,7 +123,7 @@ impl Procedure {
                 return Ok(waited >= NEWS_LIMIT || seen.all(|seen| Some(seen) == owner));
             }
             Step::Release(effect) => {
-                cx.ledger.count_effect(self.entry, effect, 1);
+                cx.ledger.count_effect(self.execution.entry, effect, 1);
                 self.release(cx);
                 return Ok(true);
             }
@@ -174,7 +178,7 @@ impl Procedure {
         serial: &mut u32,
         cx: &mut ClusterContext<'_>,
     ) -> Result<Option<Reply>, String> {
-        let entry = self.entry as u32;
+        let entry = self.execution.entry as u32;
         if !cx.io.journal.awaited_results.iter().any(|(other, _)| *other == entry) {
             cx.io.journal.awaited_results.push((entry, None));
             *serial += 1;
@@ -195,7 +199,7 @@ impl Procedure {
 
     fn release(&mut self, cx: &mut ClusterContext<'_>) {
         self.rule.take().into_iter().for_each(|rule| _ = cx.io.network.lift(rule));
-        cx.io.release_requests(self.entry, cx.schedule);
+        cx.io.release_requests(self.execution.entry, cx.schedule);
     }
 }
 

@@ -2,7 +2,7 @@
 
 use rcsim_devices::{Degradation, HostIx};
 use rcsim_engine::DurationSampler;
-use rcsim_observe::Place;
+use rcsim_observe::{Direction, Place};
 use rcsim_protocol::{Command, Slot, key_slot};
 use rcsim_scenario::{FailoverOption, RequestMoment, Span, Target, Traffic};
 
@@ -16,7 +16,7 @@ use crate::view::EntryRun;
 
 pub(super) fn reset_connection(run: EntryRun, cx: &mut ClusterContext<'_>) {
     let Ok((hit, node)) = hit_of(run, cx) else { return };
-    cx.ledger.record_sides(run.entry, &[vec![host_of(node)], vec![hit.host]], "->", cx.io);
+    cx.ledger.record_sides(run.entry, &[vec![host_of(node)], vec![hit.host]], Direction::OneWay, cx.io);
     let was_open = cx.io.reset_connection(&hit, cx.schedule);
     cx.ledger.count_effect(run.entry, "connections_reset", was_open.into());
 }
@@ -41,7 +41,7 @@ pub(super) fn lose_write(
     steps.extend(
         away.into_iter().flat_map(|away| [Step::Rest(Some(cx.schedule.now() + away)), Step::Restart(master)]),
     );
-    Ok(Procedure::new(run.entry, steps, Some(cut)))
+    Ok(Procedure::new(cx.ledger.latest_execution(run.entry), steps, Some(cut)))
 }
 
 pub(super) fn fail_over(
@@ -60,7 +60,7 @@ pub(super) fn fail_over(
         return Err(format!("{who} is no node now"));
     }
     steps.push(Step::Release("failovers"));
-    Ok(Procedure::new(run.entry, steps, None))
+    Ok(Procedure::new(cx.ledger.latest_execution(run.entry), steps, None))
 }
 
 pub(super) fn move_slot(
@@ -98,7 +98,7 @@ pub(super) fn move_slot(
     ]);
     steps.extend((!is_half).then_some(Step::Release("slots")));
     cx.ledger.record_targets(run.entry, &[host_of(from), host_of(to)], cx.io);
-    Ok(Procedure::new(run.entry, steps, None))
+    Ok(Procedure::new(cx.ledger.latest_execution(run.entry), steps, None))
 }
 
 pub(super) fn lag_replicas(who: &Target, by: Span, run: EntryRun, cx: &mut ClusterContext<'_>) -> Vec<Undo> {
@@ -115,7 +115,7 @@ pub(super) fn lag_replicas(who: &Target, by: Span, run: EntryRun, cx: &mut Clust
     );
     let places = Vec::from_iter(replicas.iter().filter_map(|host| cx.io.directory.place_of(*host)));
     cx.io.requests.set_misleading(run.entry, &places);
-    cx.ledger.record_sides(run.entry, &[masters, replicas], "->", cx.io);
+    cx.ledger.record_sides(run.entry, &[masters, replicas], Direction::OneWay, cx.io);
     track_network_rule(rule, run, cx)
 }
 

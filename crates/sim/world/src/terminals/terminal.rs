@@ -225,7 +225,7 @@ impl Terminal {
     fn record_end(&mut self, entry: usize, journal_index: usize, status: i32, cx: &mut ClusterContext<'_>) {
         cx.io.journal.programs[journal_index].ended = Some(ProgramEnd { at_ns: cx.schedule.now().0, status });
         cx.record(None, Event::ProgramEnded { fault: cx.ledger.fault_number(entry), status });
-        cx.record_entry_end(entry);
+        cx.record_entry_end(cx.ledger.running_execution(entry));
         self.start_next_program(cx);
     }
 
@@ -334,6 +334,7 @@ impl Terminal {
         if let Some(&(Start { entry, .. }, ..)) = self.past_processes.last() {
             if events.iter().any(|event| matches!(event, HostEvent::Restarted)) {
                 cx.record_entry_start(entry);
+                cx.ledger.record_targets(entry, &[self.host], cx.io);
                 self.enqueue_program(entry, None, cx);
             }
             return;

@@ -4,13 +4,12 @@
 //! the disks are added when the ledger is read.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use rcsim_devices::{DiskFaultId, HostIx, RuleId};
 use rcsim_engine::Nanos;
-use rcsim_observe::Place;
-use rcsim_observe::changing_targets::ChangingTargets;
-use rcsim_observe::summary::FaultLedger;
-use rcsim_scenario::{Action, Aim, Entry, MessageAim};
+use rcsim_observe::{Direction, FaultExecution, FaultLedger, Place};
+use rcsim_scenario::{Aim, Entry};
 
 use crate::host::Hosts;
 use crate::io::Io;
@@ -24,20 +23,22 @@ pub(crate) struct Ledger {
     checks: Vec<usize>,
     /// Timeline indexes of the other entries, by their fault number.
     faults: Vec<usize>,
-    changing_targets: ChangingTargets,
+}
+
+/// One of the times that a timeline entry acts.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct ExecutionId {
+    pub(crate) entry: usize,
+    /// Its index among the executions of that entry.
+    index: usize,
 }
 
 /// The effects of one timeline entry so far.
 #[derive(Clone, Debug, Default)]
 struct EntryEffects {
-    started_ns: Vec<u64>,
+    executions: Vec<FaultExecution>,
+    /// Whether the end of an execution has been announced.
     has_ended: bool,
-    /// Why a fault in several steps has given up.
-    obstacle: Option<String>,
-    targets: Vec<String>,
-    /// The targets of the latest execution, and of the one before.
-    latest: Vec<String>,
-    previous: Vec<String>,
     counts: BTreeMap<&'static str, u64>,
     network_rules: Vec<RuleId>,
     disk_faults: Vec<(Place, DiskFaultId)>,
@@ -67,29 +68,31 @@ impl Ledger {
         self.faults.len()
     }
 
-    pub(super) fn record_start(&mut self, entry: usize, now: Nanos) {
-        let effects = &mut self.entries[entry];
-        effects.started_ns.push(now.0);
-        effects.previous = std::mem::take(&mut effects.latest);
+    pub(super) fn record_start(&mut self, entry: usize, now: Nanos) -> ExecutionId {
+        let executions = &mut self.entries[entry].executions;
+        executions.push(FaultExecution { start_ns: now.0, ..FaultExecution::default() });
+        ExecutionId { entry, index: executions.len() - 1 }
     }
 
-    /// Call this when an execution has recorded all its targets.
-    pub(crate) fn compare_targets(&mut self, entry: usize) {
-        let fault = self.fault_number(entry);
-        let effects = &self.entries[entry];
-        if let [_, .., at_ns] = effects.started_ns[..]
-            && effects.latest != effects.previous
-        {
-            self.changing_targets.note(fault, at_ns, effects.previous.clone(), effects.latest.clone());
-        }
+    /// The execution of an entry that has started last.
+    pub(crate) fn latest_execution(&self, entry: usize) -> ExecutionId {
+        let index = self.entries[entry].executions.len().checked_sub(1).expect("the entry has started");
+        ExecutionId { entry, index }
     }
 
-    pub(crate) fn changing_targets(&self) -> &ChangingTargets {
-        &self.changing_targets
+    /// The execution of an entry whose program runs. A terminal runs its programs in the order of their submission.
+    pub(crate) fn running_execution(&self, entry: usize) -> ExecutionId {
+        let index = self.entries[entry].executions.partition_point(|execution| execution.end_ns.is_some());
+        ExecutionId { entry, index }
     }
 
-    pub(super) fn record_end(&mut self, entry: usize) {
-        self.entries[entry].has_ended = true;
+    pub(super) fn record_end(&mut self, execution: ExecutionId, now: Nanos) {
+        self.entries[execution.entry].has_ended = true;
+        self.execution_mut(execution).end_ns = Some(now.0);
+    }
+
+    fn execution_mut(&mut self, execution: ExecutionId) -> &mut FaultExecution {
+        &mut self.entries[execution.entry].executions[execution.index]
     }
 
     /// Whether an execution of the entry has ended.
@@ -102,29 +105,42 @@ impl Ledger {
         add_to_counter(&mut self.entries[entry].counts, name, amount);
     }
 
-    pub(crate) fn note_obstacle(&mut self, entry: usize, obstacle: String) {
-        self.entries[entry].obstacle = Some(obstacle);
+    /// Notes that a fault in several steps gives up. That is its end, unless it still has to restart a node.
+    pub(crate) fn note_obstacle(&mut self, execution: ExecutionId, obstacle: String, now: Nanos) {
+        let execution = self.execution_mut(execution);
+        execution.obstacle = Some(obstacle);
+        execution.end_ns = Some(now.0);
     }
 
-    /// Adds the names of these hosts to an entry's list of targets, without duplicates.
+    /// Adds the names of these hosts to the targets of an entry's latest execution, without duplicates.
     pub(crate) fn record_targets(&mut self, entry: usize, hosts: &[HostIx], io: &Io) {
-        let effects = &mut self.entries[entry];
-        add_names(&mut effects.targets, hosts, io);
-        add_names(&mut effects.latest, hosts, io);
+        let (latest, earlier) =
+            self.entries[entry].executions.split_last_mut().expect("the entry has started");
+        let mut targets = latest.targets.to_vec();
+        add_names(&mut targets, hosts, io);
+        latest.targets = shared(targets, earlier.last().map(|previous| &previous.targets));
     }
 
-    /// Records the sides of a network fault as its targets, with `separator` between them. A repeating entry keeps the
-    /// sides of its first execution.
-    pub(crate) fn record_sides(&mut self, entry: usize, sides: &[Vec<HostIx>], separator: &str, io: &Io) {
-        let EntryEffects { targets, latest, .. } = &mut self.entries[entry];
-        for list in [targets, latest].into_iter().filter(|list| list.is_empty()) {
-            for (index, side) in sides.iter().enumerate() {
-                if index > 0 {
-                    list.push(separator.to_owned());
-                }
-                add_names(list, side, io);
-            }
+    /// Records the sides of a network fault for an entry's latest execution. Their hosts are its targets.
+    pub(crate) fn record_sides(
+        &mut self,
+        entry: usize,
+        sides: &[Vec<HostIx>],
+        direction: Direction,
+        io: &Io,
+    ) {
+        let mut targets = Vec::new();
+        let mut named_sides = Vec::with_capacity(sides.len());
+        for side in sides {
+            let known = targets.len();
+            add_names(&mut targets, side, io);
+            named_sides.push(targets[known..].to_vec());
         }
+        let (latest, earlier) =
+            self.entries[entry].executions.split_last_mut().expect("the entry has started");
+        latest.targets = shared(targets, earlier.last().map(|previous| &previous.targets));
+        latest.sides = shared(named_sides, earlier.last().map(|previous| &previous.sides));
+        latest.direction = direction;
     }
 
     /// Credits an entry with all messages that this network rule cuts, delays or drops.
@@ -143,15 +159,11 @@ impl Ledger {
         let (entry, effects) = io.plan.get(index).zip(self.entries.get(index))?;
         Some(FaultLedger {
             id: entry.id.clone(),
-            kind: entry.kind().word().to_owned(),
-            targets: effects.targets.clone(),
-            started_ns: effects.started_ns.clone(),
+            kind: Some(entry.kind()),
+            says: entry.action.details(entry.aim),
+            hits_child: entry.aim == Some(Aim::Child),
+            executions: effects.executions.clone(),
             must_fire: entry.must_fire,
-            says: match (describe_action(&entry.action, entry.aim), &effects.obstacle) {
-                (Some(details), Some(obstacle)) => Some(format!("{details} (given up: {obstacle})")),
-                (None, Some(obstacle)) => Some(format!("(given up: {obstacle})")),
-                (details, None) => details,
-            },
             effect: effects.effect_counts_including_devices(hosts, io),
         })
     }
@@ -185,6 +197,14 @@ impl EntryEffects {
     }
 }
 
+/// The list of the previous execution if that is equal, so that a repeating entry keeps only one.
+fn shared<T: PartialEq>(list: Vec<T>, previous: Option<&Arc<[T]>>) -> Arc<[T]> {
+    match previous {
+        Some(previous) if previous[..] == list[..] => Arc::clone(previous),
+        _ => list.into(),
+    }
+}
+
 fn add_names(names: &mut Vec<String>, hosts: &[HostIx], io: &Io) {
     for name in hosts.iter().map(|host| io.directory.name(*host)) {
         if !names.iter().any(|known| known == name) {
@@ -198,44 +218,4 @@ fn add_to_counter(counts: &mut BTreeMap<&'static str, u64>, name: &'static str, 
     if amount > 0 {
         *counts.entry(name).or_default() += amount;
     }
-}
-
-/// Describes an action for reports: its Redis command, its program's command line, or the messages that it affects.
-fn describe_action(action: &Action, aim: Option<Aim>) -> Option<String> {
-    match action {
-        Action::Command { argv, .. } => {
-            // The quotes also let a report hide the whole of a password with spaces.
-            let quoted = |word: String| if word.contains(' ') { format!("\"{word}\"") } else { word };
-            Some(argv.iter().map(ToString::to_string).map(quoted).collect::<Vec<_>>().join(" "))
-        }
-        Action::Messages { only, count, drop, .. } => {
-            let names = only.iter().map(|traffic| traffic.word()).chain(drop.iter().map(|kind| kind.name()));
-            let names = names.map(|name| format!("{name} ")).collect::<String>();
-            let messages = match count {
-                None => format!("{names}messages"),
-                Some(1) => format!("the first {names}message"),
-                Some(count) => format!("the first {count} {names}messages"),
-            };
-            Some(if let Some(Aim::Messages(aim)) = aim { messages + &describe_aim(aim) } else { messages })
-        }
-        Action::Crash(_) if aim == Some(Aim::Child) => Some("its forked child".to_owned()),
-        Action::Session(session) => Some(session.to_string()),
-        Action::MoveSlot { is_half, .. } => {
-            Some(if *is_half { "half of a slot" } else { "a slot" }.to_owned())
-        }
-        Action::Failover { option, .. } => Some(option.command().to_string()),
-        Action::LagReplicas { by, .. } => Some(format!("by {by}")),
-        _ => action.program().map(|program| program.title),
-    }
-}
-
-/// The words that follow the description of the messages.
-fn describe_aim(aim: MessageAim) -> String {
-    let passed = match (aim.skip, aim.skip_bytes) {
-        (0, 0) => String::new(),
-        (messages, 0) => format!(" after {messages} more"),
-        (0, bytes) => format!(" after {bytes} bytes"),
-        (messages, bytes) => format!(" after {messages} more and {bytes} bytes"),
-    };
-    if aim.resets { passed + ", by a reset" } else { passed }
 }

@@ -12,7 +12,7 @@ use crate::event::Schedule;
 use crate::host::{HostHandle, Hosts, record_event};
 use crate::io::{EntryEdge, Io};
 use crate::view::Members;
-pub(crate) use ledger::Ledger;
+pub(crate) use ledger::{ExecutionId, Ledger};
 pub(crate) use triggers::{TriggerEvent, Triggers};
 
 /// The resources needed to act on the cluster from outside: the nodes' hosts, the network, and the timeline's
@@ -41,17 +41,19 @@ impl ClusterContext<'_> {
     }
 
     /// Records in the ledger and the journal that a timeline entry starts now.
-    pub(crate) fn record_entry_start(&mut self, entry: usize) {
-        self.ledger.record_start(entry, self.schedule.now());
+    pub(crate) fn record_entry_start(&mut self, entry: usize) -> ExecutionId {
+        let execution = self.ledger.record_start(entry, self.schedule.now());
         if self.io.plan[entry].checks().is_none() {
             self.io.requests.note_fault(entry, self.ledger.fault_number(entry));
         }
         self.record_entry_start_or_end(entry, Edge::Begin, |fault| Event::FaultStarted { fault });
+        execution
     }
 
-    /// Records in the journal that the fault or program of a timeline entry ends now.
-    pub(crate) fn record_entry_end(&mut self, entry: usize) {
-        self.ledger.record_end(entry);
+    /// Records in the ledger and the journal that a fault or program ends now.
+    pub(crate) fn record_entry_end(&mut self, execution: ExecutionId) {
+        let entry = execution.entry;
+        self.ledger.record_end(execution, self.schedule.now());
         self.io.release_requests(entry, self.schedule);
         self.triggers.on_entry_end(entry, &self.io.plan, self.schedule);
         self.record_entry_start_or_end(entry, Edge::End, |fault| Event::FaultEnded { fault });

@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use rcsim_observe::impact::Refusals;
 use rcsim_observe::summary::{Names, NodeSummary};
-use rcsim_observe::{NodeView, Place, Process};
+use rcsim_observe::{ClusterState, NodeStatus, NodeView, Place, Process};
 use rcsim_protocol::{Epoch, NodeIx, SlotSet};
 
 use super::At;
@@ -23,8 +23,7 @@ impl<'a> At<'a> {
         let simulated = io.directory.places().map(|place| io.directory.name(host_of(place)).to_owned());
         let applications = io.directory.applications().iter().map(|host| io.directory.name(*host).to_owned());
         Names {
-            judgement: None,
-            targets: Default::default(),
+            standalone_servers: Vec::new(),
             nodes: (0..io.registry.node_count()).map(NodeIx).map(node).collect(),
             began_ns: io.node_ids.first_start_times_ns().clone(),
             now_ns: None,
@@ -68,10 +67,16 @@ impl<'a> At<'a> {
             let role = self.members().role_if_reachable(server);
             NodeSummary {
                 name: server.name.clone(),
-                role: role.map_or("unreachable", |role| if role.is_master { "master" } else { "replica" }),
+                role: role.map_or(NodeStatus::Unreachable, |role| {
+                    if role.is_master { NodeStatus::Master } else { NodeStatus::Replica }
+                }),
                 config_epoch: role.map_or(Epoch::ZERO, |role| role.config_epoch),
                 slots: role.map_or_else(SlotSet::empty, |role| role.slots.clone()),
-                state: if role.is_some_and(|role| role.state_ok) { "ok" } else { "fail" },
+                state: if role.is_some_and(|role| role.state_ok) {
+                    ClusterState::Ok
+                } else {
+                    ClusterState::Fail
+                },
                 master: role.and_then(|role| role.master).map(|master| names.node(master)),
                 offset: None,
                 lag: None,
@@ -88,16 +93,18 @@ impl<'a> At<'a> {
         NodeSummary {
             name: self.io.directory.name(host_of(place)).to_owned(),
             role: match self.hosts[place].machine().process_state() {
-                Process::Down => "down",
-                Process::Off => "off",
-                Process::Paused => "paused",
-                Process::Running if self.io.directory.standalone_role(place).is_some() => "standalone",
-                Process::Running if node.is_some_and(is_master) => "master",
-                Process::Running => "replica",
+                Process::Down => NodeStatus::Down,
+                Process::Off => NodeStatus::Off,
+                Process::Paused => NodeStatus::Paused,
+                Process::Running if self.io.directory.standalone_role(place).is_some() => {
+                    NodeStatus::Standalone
+                }
+                Process::Running if node.is_some_and(is_master) => NodeStatus::Master,
+                Process::Running => NodeStatus::Replica,
             },
             config_epoch: shard_master.map_or(Epoch::ZERO, |peer| peer.config_epoch),
             slots: me.map_or_else(SlotSet::empty, |me| me.slots),
-            state: if node.is_some_and(NodeView::state_ok) { "ok" } else { "fail" },
+            state: if node.is_some_and(NodeView::state_ok) { ClusterState::Ok } else { ClusterState::Fail },
             master: master.map(|master| names.node(master)),
             offset: node.map(NodeView::offset),
             lag: node.zip(master).and_then(|(node, master)| self.replication_lag_bytes(node, master)),

@@ -16,10 +16,10 @@ use std::net::{IpAddr, SocketAddr};
 use rcsim_client::Program;
 use rcsim_engine::Nanos;
 use rcsim_observe::audit::AuditReport;
-use rcsim_observe::summary::{FaultLedger, Names, NodeSummary, ProgramRun};
+use rcsim_observe::summary::{Names, NodeSummary, ProgramRun};
 use rcsim_observe::{
-    ClientFailure, DetailKinds, Details, Operation, Packet, Place, Reconfiguration, Record, RecordedWrite,
-    Redirection,
+    ClientFailure, DetailKinds, Details, FaultLedger, Operation, Packet, Place, Reconfiguration, Record,
+    RecordedWrite, Redirection,
 };
 use rcsim_protocol::Reply;
 use rcsim_protocol::resp::CommandDecoder;
@@ -180,7 +180,7 @@ impl World {
 
     /// The tables that translate node and host numbers to node IDs and names.
     pub fn names(&self) -> Names {
-        Names { targets: self.ledger.changing_targets().clone(), ..self.at(0).names() }
+        self.at(0).names()
     }
 
     /// The name of a node in the scenario, such as `n1`.

@@ -193,7 +193,7 @@ fn hang<'a>(record: &Record<'a>) -> Evidence<'a> {
     let summary = &record.run.summary;
     let waited = rounded(summary.sim_ns.saturating_sub(record.attempts.start_ns));
     let mut sentence = format!("it was still running {waited} after the fault");
-    if let Some(request) = summary.judgement().applications().iter().flat_map(|it| &it.waiting).next() {
+    if let Some(request) = summary.applications.iter().flat_map(|it| &it.waiting).next() {
         sentence += &format!(", and waited for {}", request.in_words(&summary.names));
     }
     if !record.output.failures.is_empty() {

@@ -118,7 +118,7 @@ fn lost_keys(record: &Record<'_>) -> Reach {
     // A server binary reports no losses, and a slot that ends down is not checked, so the fault itself has to tell.
     for hit in record.attempts.recent().map(|call| call.request) {
         let Some(entry) = hit.fault.and_then(|it| summary.faults.get(it as usize)) else { continue };
-        let loses_writes = entry.action_kind() == Some(ActionKind::LoseWrite);
+        let loses_writes = entry.kind == Some(ActionKind::LoseWrite);
         let replaced = replacement_during_freeze(hit, record);
         let is_lost =
             |ns| loses_writes && ns > hit.sent_ns || replaced.is_some_and(|at| at < Millis::from_ns(ns));
@@ -135,7 +135,7 @@ fn lost_keys(record: &Record<'_>) -> Reach {
 /// A master that wakes up acknowledges writes until it learns that it was replaced. Simulated nodes report those.
 fn replacement_during_freeze(hit: &LoggedRequest, record: &Record<'_>) -> Option<Millis> {
     let summary = &record.run.summary;
-    if !record.has(Fault::Freeze) || summary.judgement().why_losses_are_unknown().is_none() {
+    if !record.has(Fault::Freeze) || summary.why_losses_are_unknown().is_none() {
         return None;
     }
     let master = summary.names.place(hit.node?);
@@ -164,7 +164,7 @@ fn common_length(calls: &[&Call<'_>], calm: &[&Call<'_>]) -> usize {
 fn has_unrecorded_reader(run: &Summary, start_ns: u64) -> bool {
     let readers = [ActionKind::Command, ActionKind::Cli, ActionKind::Script, ActionKind::Session].map(Some);
     let have_programs_passed = run.programs.iter().all(|it| it.ended.is_some_and(|end| end.status == 0));
-    run.faults.iter().any(|it| readers.contains(&it.action_kind()) && it.started_ns.last() > Some(&start_ns))
+    run.faults.iter().any(|it| readers.contains(&it.kind) && it.last_start_ns() > Some(start_ns))
         || have_programs_passed && run.expectations.iter().any(|it| it.held == Some(false))
 }
 

@@ -2,7 +2,6 @@
 
 use std::cell::OnceCell;
 
-use rcsim_observe::impact::Impact;
 use rcsim_observe::{Application, LoggedRequest, Summary};
 use rcsim_report::secrets::Secrets;
 use rcsim_scenario::{Action, ActionKind, Entry, Plan, RequestMoment, Scenario};
@@ -42,7 +41,7 @@ impl<'a> Record<'a> {
             .into_iter()
             .filter_map(|(fault, entry)| Some((start_ns(entry, summary)?, fault)));
         let started = Vec::from_iter(started);
-        let mut attempts = Attempts::of(summary.judgement().applications());
+        let mut attempts = Attempts::of(&summary.applications);
         let hit = attempts.calls.iter().position(|call| call.request.fault.is_some());
         attempts.start_ns = match hit {
             Some(index) => attempts.calls[index].request.sent_ns,
@@ -76,7 +75,7 @@ impl<'a> Record<'a> {
 
     /// Whether some slots had no master at this time.
     pub(super) fn is_down_at(&self, ns: u64) -> bool {
-        Impact::of(&self.run.summary).downtimes.iter().any(|it| (it.from_ns..it.until_ns).contains(&ns))
+        self.run.summary.impact.downtimes.iter().any(|it| (it.from_ns..it.until_ns).contains(&ns))
     }
 
     pub(super) fn backend(&self) -> Backend {
@@ -179,7 +178,7 @@ impl<'a> Record<'a> {
 }
 
 fn start_ns(entry: &Entry, summary: &Summary) -> Option<u64> {
-    summary.faults.iter().find(|it| it.id == entry.id)?.started_ns.last().copied()
+    summary.faults.iter().find(|it| it.id == entry.id)?.last_start_ns()
 }
 
 fn healthy_ns(run: &Observed, plan: &Plan, faults: &[Fault]) -> Option<u64> {
@@ -188,7 +187,7 @@ fn healthy_ns(run: &Observed, plan: &Plan, faults: &[Fault]) -> Option<u64> {
         Some(start_ns(entry, &run.summary)? + entry.action.length().map_or(0, |length| length.as_nanos()))
     });
     let faults_end_ns = ends.max().unwrap_or(0);
-    let impact = Impact::of(&run.summary);
+    let impact = &run.summary.impact;
     if impact.why_downtime_is_unknown.is_some() {
         let has_outage = faults.iter().any(|fault| fault.is_outage());
         return Some(faults_end_ns + if has_outage { outage(&run.scenario).as_nanos() } else { 0 });

@@ -74,7 +74,7 @@ impl<'r, 'a> Repeats<'r, 'a> {
         if keys.is_empty() {
             return None;
         }
-        let once = histories(self.control_run(control)?.summary.judgement().applications());
+        let once = histories(&self.control_run(control)?.summary.applications);
         // Values with times or random parts differ in the control run too, and show nothing.
         let (_, key) = keys
             .into_iter()

@@ -91,7 +91,7 @@ fn a_hang_in_a_cluster_that_stays_down_is_no_bug() {
         shards: Vec::new(),
     };
     let impact = rcsim_observe::impact::Impact { downtimes: vec![downtime], ..Default::default() };
-    run.summary.details_mut().impact = Some(impact);
+    run.summary.impact = impact;
     assert_eq!(rule_of(&case.judge(&run, &case.control_run(), Backend::Model)), "cluster-down");
 }
 
@@ -133,7 +133,8 @@ fn a_record_without_the_fault_accuses_nobody() {
     let case = Case { record: "GET a = 2", ..case_of("nothing-to-cope") };
     let mut run = case.run();
     assert_eq!(rule_of(&case.judge(&run, &case.control_run(), Backend::Model)), "not-judged");
-    run.summary.faults[0].started_ns = vec![1];
+    run.summary.faults[0].executions =
+        vec![rcsim_observe::FaultExecution { start_ns: 1, ..Default::default() }];
     assert_eq!(rule_of(&case.judge(&run, &case.control_run(), Backend::Model)), "record-incomplete");
 }
 

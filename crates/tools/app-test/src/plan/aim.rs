@@ -147,7 +147,7 @@ impl<'a> Surroundings<'a> {
         let calm = self.limits.calm;
         let master = calm.nodes.iter().find(|it| Some(&it.name) == replica.master.as_ref())?;
         let is_in_shard = |key: &[u8]| master.slots.contains(key_slot(key));
-        let applications = calm.judgement().applications();
+        let applications = &calm.applications;
         let now_ns = call.request.sent_ns;
         let flushes = applications.iter().flat_map(|it| it.requests.all()).filter(|it| {
             it.sent_ns < now_ns && it.command().is_some_and(|it| it.is_any(&["FLUSHALL", "FLUSHDB"]))

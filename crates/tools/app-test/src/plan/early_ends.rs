@@ -122,7 +122,7 @@ impl Search {
 
 /// Whether no attempt at the request with the fault has got a result.
 fn has_unserved_hit(run: &Observed) -> bool {
-    run.summary.judgement().applications().iter().any(|application| {
+    run.summary.applications.iter().any(|application| {
         let all = Vec::from_iter(calls(application));
         let since = &all[all.iter().position(|call| call.request.fault.is_some()).unwrap_or(all.len())..];
         !since.iter().any(|call| call.command == since[0].command && call.is_answered())
@@ -186,7 +186,7 @@ mod tests {
             ("GET b = 1; WAIT 1 0 = 1", 1),
         ] {
             let run = observed(&[], &format!("SET a 1 = OK; {later}"), "");
-            let last_ns = last_uses(&run.summary.judgement().applications()[0])[&0];
+            let last_ns = last_uses(&run.summary.applications[0])[&0];
             assert_eq!(last_ns / 1_000_000_000, second, "{later}");
         }
     }
@@ -195,7 +195,7 @@ mod tests {
     fn a_subscription_is_used_until_its_own_connection_is_closed() {
         for (quit, second) in [("QUIT = OK #1", Some(3)), ("QUIT = OK #2", None)] {
             let run = observed(&[], &format!("SUBSCRIBE a = 1 #1; GET b = 1; {quit}; GET b = 1"), "");
-            let last_uses = last_uses(&run.summary.judgement().applications()[0]);
+            let last_uses = last_uses(&run.summary.applications[0]);
             assert_eq!(last_uses.get(&0).map(|ns| ns / 1_000_000_000), second, "{quit}");
         }
     }

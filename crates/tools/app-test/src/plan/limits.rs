@@ -84,7 +84,7 @@ impl<'a> Limits<'a> {
     }
 
     pub(super) fn not_tried(&self) -> Vec<String> {
-        let applications = self.calm.judgement().applications();
+        let applications = &self.calm.applications;
         let mut all = self.abilities.not_tried.clone();
         if self.is_standalone() {
             all.push("Sentinel, replicas, a server that never comes back".to_owned());
@@ -154,8 +154,7 @@ pub fn servers_beside(scenario: &Scenario) -> Vec<String> {
 /// The harm that the record of a search cannot show.
 pub(super) fn not_judged(base: &Scenario, calm: &Summary, backend: Backend) -> Vec<String> {
     let data = "keys that lose their TTL, and writes that run twice in a run that passes";
-    let has_overflowed =
-        calm.judgement().applications().iter().any(|it| it.requests.changes().all().is_none());
+    let has_overflowed = calm.applications.iter().any(|it| it.requests.changes().all().is_none());
     let mut all = Vec::new();
     if backend == Backend::Binaries {
         all.push(format!("{data}, because a server binary does not show its data"));

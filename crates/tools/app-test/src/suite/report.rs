@@ -56,7 +56,7 @@ pub fn reporter_source(after_failure: AfterFailure) -> String {
 impl TestReport {
     /// It is empty if no runner has loaded the reporter.
     pub(crate) fn of(run: &Summary) -> TestReport {
-        let applications = run.judgement().applications().iter();
+        let applications = run.applications.iter();
         TestReport { events: applications.flat_map(|it| TestReport::read(&it.test_report).events).collect() }
     }
 

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
+use rcsim::types::NodeStatus;
 use rcsim::{ExternalClient, Received};
 use rcsim_gateway::{Gateway, NodeActivity, Pace, Seeds, Situation, Step};
 use rcsim_protocol::{Command, Reply};
@@ -150,7 +151,7 @@ impl Cluster {
     /// The masters that run.
     pub(super) fn masters(&self) -> Vec<String> {
         let nodes = self.gateway.simulation().nodes().into_iter();
-        nodes.filter(|node| node.role == "master").map(|node| node.name).collect()
+        nodes.filter(|node| node.role == NodeStatus::Master).map(|node| node.name).collect()
     }
 
     /// Sends commands on a key to all masters. Only the one that serves the key executes them, so no redirect needs following.

@@ -59,5 +59,5 @@ fn two_sides_that_do_not_reach_each_other_give_a_scenario_with_a_partition() {
     let majority =
         table(2, 30, &["1 master,fail - 0-5460", "2 master - 5461-10922", "3 master - 10923-16383"]);
     let run = imported_run(&format!("{minority}\n{majority}"));
-    assert!(run.faults.iter().any(|fault| fault.kind == "partition"), "{:?}", run.faults);
+    assert!(run.faults.iter().any(|fault| fault.word() == "partition"), "{:?}", run.faults);
 }

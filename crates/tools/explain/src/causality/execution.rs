@@ -2,13 +2,9 @@
 
 use std::ops::RangeInclusive;
 
-use rcsim_observe::summary::FaultLedger;
-use rcsim_observe::{ActionKind, ActionSubject, Event, Place};
+use rcsim_observe::{ActionKind, ActionSubject, Event, FaultExecution, FaultLedger, Place};
 
 use crate::node_states::RecordedRun;
-
-/// The separators between the sides of a network fault in its ledger.
-const SIGNS: [&str; 3] = ["|", "->", "<->"];
 
 /// One execution of a timeline entry.
 #[derive(Clone, Copy)]
@@ -18,6 +14,8 @@ pub(crate) struct Execution<'a> {
     pub(crate) record: usize,
     pub(crate) number: u32,
     pub(crate) ledger: &'a FaultLedger,
+    /// Its times and its hosts.
+    pub(crate) facts: &'a FaultExecution,
     pub(crate) kind: ActionKind,
 }
 
@@ -26,7 +24,8 @@ impl<'a> Execution<'a> {
     pub(crate) fn of(run: RecordedRun<'a>, record: usize) -> Option<Execution<'a>> {
         let Event::FaultStarted { fault: number } = run.records[record].event else { return None };
         let ledger = run.summary.faults.get(number as usize)?;
-        Some(Execution { run, record, number, ledger, kind: ledger.action_kind()? })
+        let facts = ledger.execution_at(run.records[record].at_ns)?;
+        Some(Execution { run, record, number, ledger, facts, kind: ledger.kind? })
     }
 
     /// The last matching one that began up to a time.
@@ -56,14 +55,7 @@ impl<'a> Execution<'a> {
 
     /// The end of a fault that lasts, or of a program.
     pub(crate) fn end_ns(self) -> u64 {
-        let ends = |event: &Event| match event {
-            Event::FaultEnded { fault } | Event::ProgramEnded { fault, .. } => *fault == self.number,
-            _ => *event == Event::Healed && self.kind.is_fault(),
-        };
-        self.run.records[self.record..]
-            .iter()
-            .find(|it| ends(&it.event))
-            .map_or(self.run.sim_ns, |end| end.at_ns)
+        self.facts.end_ns.unwrap_or(self.run.sim_ns)
     }
 
     pub(crate) fn hits(self, place: Place) -> bool {
@@ -96,11 +88,11 @@ impl<'a> Execution<'a> {
     }
 
     pub(crate) fn targets(self) -> &'a [String] {
-        self.run.summary.names.targets.at(self.number, self.ledger, self.start_ns())
+        &self.facts.targets
     }
 
-    pub(crate) fn sides(self) -> Vec<&'a [String]> {
-        self.targets().split(|target| SIGNS.contains(&target.as_str())).collect()
+    pub(crate) fn sides(self) -> &'a [Vec<String>] {
+        &self.facts.sides
     }
 
     /// The restart that gave a node another address, if that was its last one.

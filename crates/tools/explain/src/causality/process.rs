@@ -4,6 +4,7 @@ use rcsim_observe::reason::ExitCause;
 use rcsim_observe::{ActionKind, Event};
 use rcsim_protocol::Epoch;
 
+use super::Execution;
 use super::past::Past;
 
 pub(super) fn causes(event: &Event, past: &Past<'_>) -> Vec<usize> {
@@ -17,10 +18,15 @@ pub(super) fn causes(event: &Event, past: &Past<'_>) -> Vec<usize> {
         Event::Exited { why } => return exited(*why, past),
         Event::ConfigSaved { .. } => past.last_here(is_worth_saving),
         Event::VoteSent { epoch } | Event::VoteUnsaved { epoch } => return vote_sent(*epoch, past),
-        Event::FaultEnded { fault } | Event::ProgramAsked { fault } | Event::ProgramEnded { fault, .. } => {
-            past.last(
-                |record| matches!(record.event, Event::FaultStarted { fault: other } if other == *fault),
-            )
+        Event::FaultEnded { fault } | Event::ProgramEnded { fault, .. } => {
+            let end_ns = Some(past.effect().at_ns);
+            let has_ended = |it: Execution<'_>| {
+                it.number == *fault && it.record < past.number() && it.facts.end_ns == end_ns
+            };
+            Execution::last(past.run, past.effect().at_ns, &has_ended).map(|it| it.record)
+        }
+        Event::ProgramAsked { fault } => {
+            past.last(|record| record.event == Event::FaultStarted { fault: *fault })
         }
         Event::ProbeFailed { .. } | Event::ProbeRejected { .. } => past
             .last_here(|event| {

@@ -103,9 +103,10 @@ impl Past<'_> {
         let back = self.last_of(node, starts_process).max(self.last_here(starts_process));
         let healed = self.last(|record| match record.event {
             Event::Healed => true,
-            // The entry's next execution may begin at the same instant.
             Event::FaultEnded { fault } => {
-                Execution::last(self.run, record.at_ns.saturating_sub(1), &|it| it.number == fault)
+                let has_ended = |it: Execution<'_>| it.number == fault && it.end_ns() == record.at_ns;
+                // A fault that ends as it begins has separated nobody.
+                Execution::last(self.run, record.at_ns.saturating_sub(1), &has_ended)
                     .is_some_and(|it| self.separates(it, node))
             }
             _ => false,

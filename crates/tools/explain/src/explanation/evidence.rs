@@ -6,8 +6,8 @@
 
 use std::collections::BTreeSet;
 
-use rcsim_observe::run_details::Evidence;
-use rcsim_observe::{Event, EventKind, FindingKind, JudgedFinding, Loss, LossCause, Place, Record};
+use rcsim_observe::invariant_guide::Evidence;
+use rcsim_observe::{Event, EventKind, Finding, FindingKind, Loss, LossCause, Place, Record};
 use rcsim_protocol::Gather;
 use rcsim_report::sentence::{Interest, sentence};
 
@@ -34,7 +34,7 @@ pub(super) struct FindingEvidence {
 }
 
 /// The evidence for a finding. If there are no events of the expected kinds, the last events at its places.
-pub(super) fn of(run: RecordedRun<'_>, finding: &JudgedFinding) -> FindingEvidence {
+pub(super) fn of(run: RecordedRun<'_>, finding: &Finding) -> FindingEvidence {
     let before = run.records.partition_point(|record| record.at_ns <= finding.at_ns);
     // An expectation about lost writes names the places of the first loss.
     let id = match finding.kind {
@@ -42,7 +42,7 @@ pub(super) fn of(run: RecordedRun<'_>, finding: &JudgedFinding) -> FindingEviden
         FindingKind::Expectation => "S10",
         _ => &finding.id,
     };
-    let evidence = run.summary.details().evidence(id);
+    let evidence = run.summary.evidence(id);
     let mut remarks = Vec::new();
     let mut records: BTreeSet<usize> = match evidence {
         Some(Evidence::Moment(kinds)) => at_the_moment(run, finding, before, kinds).into_iter().gather(),
@@ -92,7 +92,7 @@ pub(super) fn of(run: RecordedRun<'_>, finding: &JudgedFinding) -> FindingEviden
 }
 
 /// The last change of keys at a finding's places, in the slot in which their data differ; if there is none, the last flush.
-fn last_change_in_slot(run: RecordedRun<'_>, finding: &JudgedFinding, before: usize) -> Option<usize> {
+fn last_change_in_slot(run: RecordedRun<'_>, finding: &Finding, before: usize) -> Option<usize> {
     let meant = finding.facts.slot?;
     let latest = |is_wanted: &dyn Fn(&Event) -> bool| {
         run.records[..before].iter().rposition(|record| {
@@ -104,19 +104,18 @@ fn last_change_in_slot(run: RecordedRun<'_>, finding: &JudgedFinding, before: us
 }
 
 /// A finding about lost writes has the time and the nodes of the first loss with its cause.
-fn first_loss<'a>(run: RecordedRun<'a>, finding: &JudgedFinding) -> Option<&'a Loss> {
+fn first_loss<'a>(run: RecordedRun<'a>, finding: &Finding) -> Option<&'a Loss> {
     let losses = &run.summary.losses;
     losses.iter().find(|loss| loss.noticed_ns == finding.at_ns && finding.places.contains(&loss.owner))
 }
 
 /// An expectation can ask for anything, so no event is known to bear on it.
-fn of_expectation(run: RecordedRun<'_>, missed: &JudgedFinding) -> FindingEvidence {
+fn of_expectation(run: RecordedRun<'_>, missed: &Finding) -> FindingEvidence {
     if let Some(application) = rcsim_report::applications::behind_finding(run.summary, missed) {
         return super::programs::evidence(run, application, missed.at_ns);
     }
-    let is_earlier =
-        |other: &&JudgedFinding| other.kind != FindingKind::Expectation && other.at_ns <= missed.at_ns;
-    let next = match run.judged_findings().iter().find(is_earlier) {
+    let is_earlier = |other: &&Finding| other.kind != FindingKind::Expectation && other.at_ns <= missed.at_ns;
+    let next = match run.findings.iter().find(is_earlier) {
         Some(earlier) => {
 let id = &earlier.id;
             format!("next: {id} was violated before, at {}; `rcsim explain --finding {id}` explains that", run.time(earlier.at_ns))
@@ -131,7 +130,7 @@ let id = &earlier.id;
 
 fn at_the_moment(
     run: RecordedRun<'_>,
-    finding: &JudgedFinding,
+    finding: &Finding,
     before: usize,
     kinds: &[EventKind],
 ) -> Option<usize> {
@@ -179,7 +178,7 @@ fn places(run: RecordedRun<'_>, all: &[Place], at_ns: u64) -> Vec<Place> {
 }
 
 /// For each replica of a failed master: how far its election came, and what stopped it.
-fn no_successor(run: RecordedRun<'_>, finding: &JudgedFinding, before: usize) -> FindingEvidence {
+fn no_successor(run: RecordedRun<'_>, finding: &Finding, before: usize) -> FindingEvidence {
     let ends = &[K::Crashed, K::PoweredOff, K::Exited, K::Paused];
     let mut records: Vec<usize> =
         finding.places.iter().filter_map(|place| last(run, before, Some(*place), ends)).collect();
@@ -189,7 +188,7 @@ fn no_successor(run: RecordedRun<'_>, finding: &JudgedFinding, before: usize) ->
 }
 
 /// The last relevant event at each place of a finding; of the whole world if it names none.
-fn last_of_interest(run: RecordedRun<'_>, finding: &JudgedFinding, before: usize) -> BTreeSet<usize> {
+fn last_of_interest(run: RecordedRun<'_>, finding: &Finding, before: usize) -> BTreeSet<usize> {
     let last = |is_it: &dyn Fn(&Record) -> bool| run.records[..before].iter().rposition(is_it);
     let matters = |record: &Record| {
         let is_end = matches!(record.event, Event::FaultEnded { .. } | Event::ManualFailoverEnded);

@@ -266,7 +266,7 @@ impl<'a> LossGroup<'a> {
         let run = self.run;
         (0..self.afterwards().end).rfind(|index| match run.records[*index].event {
             Event::FaultStarted { fault } => {
-                run.faults.get(fault as usize).and_then(|ledger| ledger.action_kind()).is_some_and(is_meant)
+                run.faults.get(fault as usize).and_then(|ledger| ledger.kind).is_some_and(is_meant)
             }
             _ => false,
         })

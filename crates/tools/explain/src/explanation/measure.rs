@@ -4,7 +4,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use rcsim_observe::impact::{Downtime, ShardDowntime};
-use rcsim_observe::{EventKind, FindingKind, Impact, JudgedFinding, Loss, LossCause, Place, Summary};
+use rcsim_observe::{EventKind, Finding, FindingKind, Loss, LossCause, Place, Summary};
 use rcsim_protocol::SlotSet;
 use rcsim_protocol::phrases::counted_with_commas;
 use rcsim_report::brief::Topic;
@@ -80,7 +80,7 @@ pub(super) enum Measure {
 }
 
 impl Measure {
-    pub(super) fn of_finding(run: &Summary, finding: &JudgedFinding) -> Measure {
+    pub(super) fn of_finding(run: &Summary, finding: &Finding) -> Measure {
         if finding.kind != FindingKind::Expectation {
             return Measure::Violation(finding.id.clone(), finding.places.clone());
         }
@@ -95,7 +95,7 @@ impl Measure {
 
     /// The amount of the harm in a run; `None` if the run cannot show whether it has any.
     pub(super) fn of(&self, run: &Summary) -> Option<u64> {
-        let impact = Impact::of(run);
+        let impact = &run.impact;
         let seen = |is_seen: bool, is_judged: bool| (is_seen || is_judged).then_some(u64::from(is_seen));
         match self {
             Measure::LostWrites(explained) => {
@@ -138,22 +138,22 @@ impl Measure {
             Measure::OpenSlots => seen(!impact.open_slots.is_empty(), true),
             Measure::Failure(id) => seen(
                 impact.failed_operations.iter().any(|it| it.entry.as_ref() == Some(id)),
-                run.faults.iter().any(|it| it.id == *id && !it.started_ns.is_empty()),
+                run.faults.iter().any(|it| it.id == *id && !it.executions.is_empty()),
             ),
             Measure::Violation(id, places) => {
                 let is_there =
-                    |it: &JudgedFinding| places.is_empty() || it.places.iter().any(|it| places.contains(it));
+                    |it: &Finding| places.is_empty() || it.places.iter().any(|it| places.contains(it));
                 seen(
-                    run.judged_findings().iter().any(|it| it.id == *id && is_there(it)),
+                    run.findings.iter().any(|it| it.id == *id && is_there(it)),
                     run.judgement().why_unjudged(id).is_none(),
                 )
             }
             Measure::Missed { id, entry, expectations } => {
-                let is_same = |it: &JudgedFinding| it.id == *id && it.facts.entry == *entry;
+                let is_same = |it: &Finding| it.id == *id && it.facts.entry == *entry;
                 let is_met = |text: &String| {
                     run.expectations.iter().any(|it| it.text == *text && it.held == Some(true))
                 };
-                seen(run.judged_findings().iter().any(is_same), expectations.iter().all(is_met))
+                seen(run.findings.iter().any(is_same), expectations.iter().all(is_met))
             }
         }
     }

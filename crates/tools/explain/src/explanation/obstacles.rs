@@ -13,7 +13,6 @@ mod wording;
 
 use std::collections::BTreeSet;
 
-use rcsim_observe::circumstances::Circumstances;
 use rcsim_observe::reason::{CannotFailover, ManualFailoverKind};
 use rcsim_observe::{Event, Names, Place};
 use rcsim_protocol::{Gather, SharedSort};
@@ -247,7 +246,8 @@ impl<'a> Replica<'a> {
             }
             (None, _) => {}
         }
-        let mut loads = Circumstances::of(&run)
+        let mut loads = run
+            .circumstances
             .loads
             .iter()
             .filter(|(place, ns)| *place == self.place && ns.contains(&self.until_ns));

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use rcsim_observe::Record;
 use rcsim_observe::event::Topic;
 use rcsim_observe::reason::VoteDenied;
+use rcsim_observe::{NodeStatus, Record};
 use rcsim_protocol::phrases::{agreeing, enumerated};
 use rcsim_protocol::{Gather, SharedSort};
 use rcsim_report::brief::SCREEN_WIDTH;
@@ -194,7 +194,7 @@ fn remark(run: RecordedRun<'_>, line: &StoryLine) -> String {
 
 /// Why an election fails if no voter replied.
 fn no_voter_replied(run: RecordedRun<'_>) -> String {
-    let can_vote = run.nodes.iter().any(|node| node.role == "master" && !node.slots.is_empty());
+    let can_vote = run.nodes.iter().any(|node| node.role == NodeStatus::Master && !node.slots.is_empty());
     let left = if can_vote { "none of them answered" } else { "no such master is left" };
     format!("only masters with slots vote, and {left}")
 }

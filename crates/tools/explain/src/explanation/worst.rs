@@ -23,7 +23,7 @@ mod takeover;
 
 use std::cmp::Reverse;
 
-use rcsim_observe::{EventKind, FindingKind, JudgedFinding, Loss, Place};
+use rcsim_observe::{EventKind, Finding, FindingKind, Loss, Place};
 use rcsim_protocol::{Gather, SharedSort};
 use rcsim_report::attributions;
 use rcsim_report::brief::Topic;
@@ -183,11 +183,7 @@ impl Incident {
     }
 
     /// A finding as an incident. It has the causes of the incident that it is about, or else the event of its known weakness.
-    pub(super) fn of_finding(
-        run: RecordedRun<'_>,
-        finding: &JudgedFinding,
-        behind: Option<Incident>,
-    ) -> Incident {
+    pub(super) fn of_finding(run: RecordedRun<'_>, finding: &Finding, behind: Option<Incident>) -> Incident {
         let measure = Measure::of_finding(&run, finding);
         match behind {
             Some(it) => Incident {
@@ -233,7 +229,7 @@ impl Incident {
     }
 
     /// Whether a finding is about this incident.
-    pub(super) fn is_behind(&self, finding: &JudgedFinding) -> bool {
+    pub(super) fn is_behind(&self, finding: &Finding) -> bool {
         if self.is_loss() {
             return finding.id == ABOUT_SUCCESSORS
                 && finding.places.iter().any(|it| self.places.contains(it));
@@ -249,7 +245,7 @@ impl Incident {
 
     /// Whether it is worse than a known weakness that does not fail the run. A weakness of liveness is a harm itself, and
     /// one at the nodes that lost writes may be the cause of the loss, unless the incident tells the same.
-    pub(super) fn outweighs(&self, weakness: &JudgedFinding) -> bool {
+    pub(super) fn outweighs(&self, weakness: &Finding) -> bool {
         let is_related = self.is_loss() && weakness.places.iter().any(|place| self.places.contains(place));
         weakness.kind == FindingKind::Safety
             && self.severity >= Severity::Interruption

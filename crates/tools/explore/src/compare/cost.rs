@@ -124,7 +124,7 @@ impl FaultGrade {
 impl RunCost {
     /// The cost of a finished run of this plan.
     pub(super) fn of(run: &Summary, plan: &Scenario, options: &Options) -> RunCost {
-        let impact = Impact::of(run);
+        let impact = &run.impact;
         let problems = problems(run, plan, options);
         let is_inconclusive = run.verdict != Verdict::Passed && problems.is_empty();
         let reason = || VerdictText::of(run).reason;
@@ -200,20 +200,20 @@ impl RunCost {
 
 impl FaultCost {
     fn of(fault: &FaultImpact, run: &Summary, plan: &Scenario) -> FaultCost {
-        let impact = Impact::of(run);
+        let impact = &run.impact;
         let ledger = &run.faults[fault.fault];
         let length = planned_length(&ledger.id, plan);
         let is_stall = stall_ns(fault, run, plan).is_some();
         let was_healed =
             healed_outage_ns(impact).is_some_and(|ns| (fault.from_ns..=fault.until_ns).contains(&ns));
         let is_random = plan.entry(&ledger.id).is_some_and(|entry| entry.origin.is_drawn());
-        let targets =
-            if ledger.targets.len() > MOST_TARGETS { String::new() } else { ledger.targets.join(", ") };
+        let labels = ledger.overall().labels();
+        let targets = if labels.len() > MOST_TARGETS { String::new() } else { labels.join(", ") };
         FaultCost {
-            id: if is_random { format!("random {}", ledger.kind) } else { ledger.id.clone() },
+            id: if is_random { format!("random {}", ledger.word()) } else { ledger.id.clone() },
             says: (!is_random).then(|| {
                 let length = length.map(|length| format!(" for {length}")).unwrap_or_default();
-                format!("{} {targets}", ledger.kind).trim_end().to_owned() + &length
+                format!("{} {targets}", ledger.word()).trim_end().to_owned() + &length
             }),
             down_us: time_us(&impact.downtimes, fault.from_ns..fault.until_ns, run),
             not_served: (impact.requests.due() > 0).then_some(fault.not_served),
@@ -235,7 +235,7 @@ impl FaultCost {
 
 /// How much of a period before the final heal these downtimes cover; `None` if that cannot be told.
 fn time_us(downtimes: &[Downtime], period: Range<u64>, run: &Summary) -> Option<u64> {
-    let end_ns = period.end.min(Impact::of(run).healed_ns.unwrap_or(u64::MAX));
+    let end_ns = period.end.min(run.impact.healed_ns.unwrap_or(u64::MAX));
     TimeDown::of(run).ns().map(|_| Downtime::time_within(downtimes, period.start..end_ns) / 1_000)
 }
 
@@ -246,11 +246,11 @@ fn planned_length(id: &str, plan: &Scenario) -> Option<Span> {
 /// How long a fault lasted, if it was a stall. One that only the final heal has ended is judged by its `for`.
 fn stall_ns(fault: &FaultImpact, run: &Summary, plan: &Scenario) -> Option<u64> {
     let ledger = &run.faults[fault.fault];
-    let kind = ledger.action_kind()?;
+    let kind = ledger.kind?;
     if kind.harm()? == Harm::KillsProcess || kind == ActionKind::Stop {
         return None;
     }
-    let healed_ns = Impact::of(run).healed_ns.unwrap_or(u64::MAX);
+    let healed_ns = run.impact.healed_ns.unwrap_or(u64::MAX);
     let length_ns = match fault.ended_ns.filter(|ended_ns| *ended_ns < healed_ns) {
         Some(ended_ns) => ended_ns - fault.from_ns,
         None => planned_length(&ledger.id, plan)?.as_nanos(),
@@ -262,7 +262,7 @@ fn stall_ns(fault: &FaultImpact, run: &Summary, plan: &Scenario) -> Option<u64> 
 fn mark_needless(costs: &mut [FaultCost], run: &Summary, plan: &Scenario) {
     let mut groups = Vec::<Vec<(usize, Option<u64>)>>::new();
     let mut covered_ns = 0;
-    for (index, fault) in Impact::of(run).faults.iter().enumerate() {
+    for (index, fault) in run.impact.faults.iter().enumerate() {
         let member = (index, stall_ns(fault, run, plan));
         match groups.last_mut() {
             Some(group) if fault.from_ns < covered_ns => group.push(member),
@@ -281,7 +281,7 @@ fn mark_needless(costs: &mut [FaultCost], run: &Summary, plan: &Scenario) {
 
 /// The steps of a rollout overlap each other. If the run has no other fault, they are one fault with the cost of the run.
 fn faults(run: &Summary, plan: &Scenario) -> Vec<FaultCost> {
-    let impact = Impact::of(run);
+    let impact = &run.impact;
     let mut steps: Vec<FaultCost> =
         impact.faults.iter().map(|fault| FaultCost::of(fault, run, plan)).collect();
     mark_needless(&mut steps, run, plan);
@@ -313,7 +313,7 @@ fn problems(run: &Summary, plan: &Scenario, options: &Options) -> BTreeSet<Strin
         .iter()
         .filter(|it| it.held == Some(false))
         .map(|it| format!("{MISSES} \"{}\"", it.text));
-    let counting = run.judged_findings().iter().filter(|finding| excuse(plan, options, finding).is_none());
+    let counting = run.findings.iter().filter(|finding| excuse(plan, options, finding).is_none());
     let found = counting.filter_map(|finding| match finding.kind {
         FindingKind::Expectation if applications::behind_finding(run, finding).is_some() => None,
         FindingKind::Expectation => (finding.id == REPLY_ID).then(|| "gets an unexpected reply".to_owned()),

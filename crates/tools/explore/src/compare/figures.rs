@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use rcsim_observe::summary::{Availability, Failover, Millis};
-use rcsim_observe::{BinaryReport, Summary};
+use rcsim_observe::{BinaryReport, FailoverCause, Summary};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -47,9 +47,6 @@ pub struct RunFigures {
     pub(super) cost: Option<RunCost>,
 }
 
-/// The cause of a failover without a fault, and without an operator.
-const NO_FAULT: &str = "election";
-
 impl FailoverTimes {
     fn of(failover: &Failover) -> FailoverTimes {
         let micros = |at: Option<Millis>| at.map(|Millis(micros)| micros);
@@ -65,7 +62,7 @@ impl FailoverTimes {
 impl RunFigures {
     /// The figures of a finished run.
     pub fn of(run: &Summary, report: &BinaryReport) -> RunFigures {
-        let is_needless = |failover: &&Failover| failover.cause == NO_FAULT;
+        let is_needless = |failover: &&Failover| failover.cause == FailoverCause::Election;
         let mut findings = BTreeSet::new();
         let mut known_weaknesses = BTreeSet::new();
         for finding in &run.findings {
@@ -79,7 +76,7 @@ impl RunFigures {
             needless: run.failovers.iter().filter(is_needless).count() as u64,
             lost: run.clients.lost_acknowledged,
             unreachable: run.clients.unreachable_acknowledged,
-            clients: (run.names.clients.iter().zip(&rcsim_observe::Impact::of(run).requests_by_client))
+            clients: (run.names.clients.iter().zip(&run.impact.requests_by_client))
                 .map(|(name, it)| Availability {
                     client: name.clone(),
                     answered: it.served,

@@ -23,7 +23,7 @@ impl Cut {
         let mut last_ns = at_ns;
         for (index, entry) in plan.timeline.iter().enumerate() {
             let ledgers = runs.iter().flat_map(|run| &run.faults).filter(|it| it.id == entry.id);
-            let start_ns = ledgers.filter_map(|it| it.started_ns.first().copied()).min();
+            let start_ns = ledgers.filter_map(|it| it.first_start_ns()).min();
             // A generator puts the end of a fault right after it.
             let is_end =
                 matches!(entry.action.kind(), ActionKind::Restart | ActionKind::Resume | ActionKind::Heal)

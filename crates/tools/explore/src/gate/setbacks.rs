@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use rcsim_observe::binaries::Exchange;
-use rcsim_observe::{BinaryReport, Impact, Summary};
+use rcsim_observe::{BinaryReport, Summary};
 use rcsim_protocol::Reply;
 
 use crate::compare::RunFigures;
@@ -127,7 +127,7 @@ pub(super) fn counts(run: &Summary, figures: &RunFigures, report: &BinaryReport)
             run.availability.iter().map(|it| it.operations.saturating_sub(it.answered)).sum(),
         ),
     ];
-    let downtime = Impact::of(run).down_ns().map(|ns| (Setback::Downtime, ns / 1_000_000));
+    let downtime = run.impact.down_ns().map(|ns| (Setback::Downtime, ns / 1_000_000));
     counts.into_iter().chain(downtime).collect()
 }
 

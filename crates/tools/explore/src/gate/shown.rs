@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rcsim_observe::{BinaryReport, JudgedFinding, Summary, Verdict};
+use rcsim_observe::{BinaryReport, Finding, Summary, Verdict};
 use rcsim_runner::REPLY_ID;
 use rcsim_scenario::Scenario;
 use serde::Deserialize;
@@ -44,9 +44,8 @@ impl Shown {
         let figures = RunFigures::of(run, report);
         let losses = run.losses.iter().map(|loss| Mark::Loss(loss.cause.word().to_owned()));
         let unjudged = figures.unjudged.iter().map(|id| Mark::Unjudged(id_across_plans(id, plan)));
-        let of_reply = |it: &JudgedFinding| Some((Mark::of_reply(it.facts.entry.as_ref()?), it.text.clone()));
-        let replies =
-            run.judged_findings().iter().filter_map(of_reply).filter(|_| !plan.has_only_drawn_entries());
+        let of_reply = |it: &Finding| Some((Mark::of_reply(it.facts.entry.as_ref()?), it.text.clone()));
+        let replies = run.findings.iter().filter_map(of_reply).filter(|_| !plan.has_only_drawn_entries());
         let unobserved = report.unjudged_invariants.iter().chain(&report.unjudged_expectations);
         let reasons = unobserved.map(|it| (id_across_plans(&it.id, plan), it.reason.clone()));
         Shown {

@@ -168,8 +168,8 @@ impl<'a> Attempt<'a> {
         let summary = rcsim_runner::run_observed(&scenario, &options, &|| true, &mut ());
         let violation = &self.found.violation;
         // Later findings would come from the recovery after the last step.
-        let shown = summary.judged_findings().iter().filter(|finding| finding.at_ns <= self.now + GAP).find(
-            |finding| {
+        let shown =
+            summary.findings.iter().filter(|finding| finding.at_ns <= self.now + GAP).find(|finding| {
                 let signature = Signature::of(&summary, finding);
                 // Without a safeguard, the detectors may find no evidence for the weakness that the search names.
                 let is_unnamed = signature.weakness().is_none() && !self.setup.behaviour.without.is_empty();
@@ -178,8 +178,7 @@ impl<'a> Attempt<'a> {
                     violation.property == Property::OneWinner && violation.weakness.is_none();
                 signature.id == violation.property.id()
                     && (signature.weakness() == violation.weakness || is_unnamed || is_unattributed)
-            },
-        );
+            });
         let outcome = match (shown, diverged) {
             (Some(finding), _) => ReplayOutcome::Shown(finding.text.clone()),
             (None, Some(index)) => ReplayOutcome::Diverged(index),

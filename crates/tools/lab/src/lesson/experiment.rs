@@ -83,7 +83,7 @@ impl Position {
             return Ok(now);
         }
         let (scenario, numbers) = own;
-        let records = run.event_records().partition_point(|record| record.at_ns <= end_ns);
+        let records = run.records.partition_point(|record| record.at_ns <= end_ns);
         Ok(self.own_run(scenario, numbers, stops(&run, records, end_ns, until_ns), seed))
     }
 
@@ -117,7 +117,7 @@ impl Position {
                 Process::Off => format!("{name} has no power"),
             })
         };
-        let states: Vec<String> = fault.targets.iter().filter_map(state).collect();
+        let states: Vec<String> = fault.targets().iter().filter_map(state).collect();
         Err(if states.is_empty() {
             "Nothing changes.".to_owned()
         } else {
@@ -135,7 +135,7 @@ impl Position {
         };
         let until_ns = self.scenario.until.as_nanos();
         let end = |position: &Position| {
-            position.lesson.run.event_records().partition_point(|record| record.at_ns <= until_ns)
+            position.lesson.run.records.partition_point(|record| record.at_ns <= until_ns)
         };
         let mine = &self.lesson.stops[self.step + 1..];
         let theirs = &other.lesson.stops[self.step + 2..];
@@ -149,7 +149,7 @@ impl Position {
 
 /// The steps for the part of a run after `from` records: where something begins that a reader wants to see, and the end.
 fn stops(run: &Summary, from: usize, from_ns: u64, until_ns: u64) -> Vec<LessonStep> {
-    let later = run.event_records()[from..].iter().take_while(|record| record.at_ns <= until_ns);
+    let later = run.records[from..].iter().take_while(|record| record.at_ns <= until_ns);
     let mut steps = Vec::new();
     // What happened at the same moment just before the action is not a result of it.
     let before = run.records[..from].iter().rfind(|record| interest(&record.event).is_some());

@@ -4,7 +4,7 @@
 //! Faults and changes of role are the plot of every lesson, so each step has them.
 
 use rcsim_observe::{ActionKind, Aspect, Event, EventKind, Record, Summary};
-use rcsim_scenario::{Action, Aim, Entry, LessonStep, Moment, Plan, Scenario, Traffic};
+use rcsim_scenario::{Action, Aim, Entry, LessonStep, Moment, Scenario, Traffic};
 
 use EventKind as K;
 
@@ -25,7 +25,7 @@ const PLOT: &[EventKind] = &[
 /// Whether a step discusses this record of its run.
 pub fn is_discussed(step: &LessonStep, record: &Record, run: &Summary) -> bool {
     if let Event::FaultEnded { fault } = record.event {
-        let kind = run.faults.get(fault as usize).and_then(|fault| fault.action_kind());
+        let kind = run.faults.get(fault as usize).and_then(|fault| fault.kind);
         return kind != Some(ActionKind::LoseReply);
     }
     let kind = record.event.kind();
@@ -56,13 +56,13 @@ fn changing(table: Aspect) -> &'static [EventKind] {
 
 /// Calls a network fault that replaces a node's reply with a reset what it is to a reader: a lost reply.
 pub(super) fn name_lost_replies(scenario: &Scenario, run: &mut Summary) {
-    let plan = Plan::of(scenario);
     for fault in &mut run.faults {
-        let is_from_node = fault.targets.first().is_some_and(|first| run.names.places.contains(first));
-        let is_one_link = fault.targets.len() == 3;
-        if fault.fired() && is_from_node && is_one_link && plan.entry(&fault.id).is_some_and(loses_next_reply)
-        {
-            ActionKind::LoseReply.word().clone_into(&mut fault.kind);
+        let is_from_one_node = match &fault.overall().sides[..] {
+            [from, to] => from.len() == 1 && to.len() == 1 && run.names.places.contains(&from[0]),
+            _ => false,
+        };
+        if fault.fired() && is_from_one_node && scenario.entry(&fault.id).is_some_and(loses_next_reply) {
+            fault.kind = Some(ActionKind::LoseReply);
         }
     }
 }

@@ -3,42 +3,13 @@
 use std::collections::BTreeMap;
 use std::io::Write;
 
-use rcsim_observe::summary::FaultLedger;
-use rcsim_observe::{ClientFailure, ClientFailureKind, Event, Record, Summary};
+use rcsim_observe::{ClientFailure, ClientFailureKind, FaultExecution, FaultLedger, Summary};
 use rcsim_report::passwords::without_passwords;
 use rcsim_report::requests::RunRequests;
 
 use super::tracks::{Annotations, Lanes, number, text};
 use super::{PerfettoTrace, rank};
 use crate::Secrets;
-
-/// When each entry of the timeline acted.
-#[derive(Clone, Debug, Default)]
-pub(super) struct FaultTimes {
-    /// By number in the ledger: the beginnings, each with its end.
-    times: BTreeMap<u32, Vec<(u64, Option<u64>)>>,
-    pub(super) healed_ns: Vec<u64>,
-}
-
-impl FaultTimes {
-    /// Takes the record if it is about the timeline.
-    pub(super) fn take(&mut self, record: &Record) -> bool {
-        match record.event {
-            Event::FaultStarted { fault } => {
-                self.times.entry(fault).or_default().push((record.at_ns, None));
-            }
-            Event::FaultEnded { fault } => {
-                let times = self.times.get_mut(&fault).into_iter().flatten();
-                if let Some((_, end)) = times.rev().find(|(_, end)| end.is_none()) {
-                    *end = Some(record.at_ns);
-                }
-            }
-            Event::ProgramAsked { .. } | Event::ProgramEnded { .. } => {}
-            _ => return false,
-        }
-        true
-    }
-}
 
 impl<W: Write> PerfettoTrace<W> {
     /// Writes everything that is known only at the end.
@@ -63,25 +34,26 @@ impl<W: Write> PerfettoTrace<W> {
     }
 
     fn write_faults(&mut self, summary: &Summary) {
-        let times = std::mem::take(&mut self.faults);
-        if times.times.is_empty() && times.healed_ns.is_empty() {
+        let healed_ns = std::mem::take(&mut self.healed_ns);
+        let mut begun =
+            summary.faults.iter().enumerate().filter(|(_, ledger)| !ledger.executions.is_empty()).peekable();
+        if begun.peek().is_none() && healed_ns.is_empty() {
             return;
         }
         let group = self.writer.track(Some(self.run), rank::FAULTS, "faults");
-        for (number, times) in times.times {
-            let Some(ledger) = summary.faults.get(number as usize) else { continue };
-            let track = self.writer.track(Some(group), number as usize, &ledger.id);
-            for (from_ns, to_ns) in times {
-                let targets = summary.names.targets.at(number, ledger, from_ns);
-                let name = fault_name(ledger, targets);
+        for (number, ledger) in begun {
+            let track = self.writer.track(Some(group), number, &ledger.id);
+            for execution in &ledger.executions {
+                let name = fault_name(ledger, execution);
                 let about = about_fault(ledger);
-                match to_ns.filter(|to_ns| *to_ns > from_ns) {
+                let from_ns = execution.start_ns;
+                match execution.end_ns.filter(|to_ns| *to_ns > from_ns) {
                     Some(to_ns) => self.writer.slice(track, from_ns, to_ns, &name, about),
                     None => self.writer.instant(track, from_ns, &name, about),
                 }
             }
         }
-        for at_ns in times.healed_ns {
+        for at_ns in healed_ns {
             self.writer.instant(group, at_ns, "all network faults end", Vec::new());
         }
     }
@@ -157,9 +129,10 @@ impl<W: Write> PerfettoTrace<W> {
     }
 }
 
-fn fault_name(ledger: &FaultLedger, targets: &[String]) -> String {
+fn fault_name(ledger: &FaultLedger, execution: &FaultExecution) -> String {
     let says = without_passwords(ledger.says.as_deref().unwrap_or_default());
-    let words = [ledger.kind.as_str(), &says, &targets.join(" ")];
+    let obstacle = execution.obstacle.as_ref().map(|it| format!("(given up: {it})")).unwrap_or_default();
+    let words = [ledger.word(), &says, &obstacle, &execution.labels().join(" ")];
     words.into_iter().filter(|word| !word.is_empty()).collect::<Vec<_>>().join(" ")
 }
 

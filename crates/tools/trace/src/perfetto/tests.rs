@@ -40,7 +40,7 @@ fn check(bytes: &[u8]) -> Trace {
 
 fn written(write: impl FnOnce(&mut TrackWriter<&mut Vec<u8>>, Track)) -> Trace {
     let mut bytes = Vec::new();
-    let mut writer = TrackWriter::new(&mut bytes);
+    let mut writer = TrackWriter::new(&mut bytes, Secrets::default());
     let track = writer.track(None, 0, "run");
     write(&mut writer, track);
     drop(writer);
@@ -127,5 +127,13 @@ fn empty_summary() -> Summary {
         records: Vec::new(),
         operations: Vec::new(),
         names: Names::default(),
+        judgement: Default::default(),
+        impact: Default::default(),
+        circumstances: Default::default(),
+        applications: Vec::new(),
+        unchecked: Vec::new(),
+        is_aborted: false,
+        best_confirmation: None,
+        catalogue: Vec::new(),
     }
 }

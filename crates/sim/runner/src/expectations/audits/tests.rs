@@ -1,6 +1,6 @@
 //! Whole runs with an audit. `rcsim_client::audit` tests each check, and `rcsim_check` the limits of each excuse.
 
-use rcsim_observe::{Explanation, JudgedFinding, Place, Summary, Verdict};
+use rcsim_observe::{Explanation, Finding, Place, Summary, Verdict};
 use rcsim_protocol::key_slot;
 
 use crate::Options;
@@ -28,8 +28,8 @@ fn run(cluster: &str, entries: &[&str], at_s: u64, keys: &str) -> Summary {
     crate::run(&scenario.unwrap_or_else(|wrong| panic!("{wrong}")), &Options::seeded(1))
 }
 
-fn failure(run: &Summary) -> Option<&JudgedFinding> {
-    run.judged_findings().iter().find(|it| it.id == crate::REPLY_ID)
+fn failure(run: &Summary) -> Option<&Finding> {
+    run.findings.iter().find(|it| it.id == crate::REPLY_ID)
 }
 
 /// The known causes of a strict audit's flaws, and then its failure.
@@ -51,7 +51,7 @@ fn a_failed_audit_has_the_same_facts_under_any_name() {
     for id in ["mine", "nemesis-2-audit"] {
         let keys = format!(r#""id": "{id}", "audit": "consistency", "shutdown": "nosave""#);
         let run = run(PAIR, &[&command("1s", "n1", "SET a 1")], 2, &keys);
-        let JudgedFinding { finding, facts, .. } = failure(&run).expect("the key was never saved");
+        let finding @ Finding { facts, .. } = failure(&run).expect("the key was never saved");
         assert_eq!(
             (run.verdict, &*facts.case, &finding.places),
             (Verdict::Violated, "audit keys-changed", &vec![Place(0)])

@@ -17,8 +17,11 @@ use std::collections::BTreeMap;
 use rcsim_node::{key_words_of, may_change_keys};
 use rcsim_observe::change_log::{KeyChange, KeyContent};
 use rcsim_observe::request::Resend;
-use rcsim_observe::summary::{FaultLedger, Names, NodeSummary, ProgramEnd, ProgramRun, Said};
-use rcsim_observe::{Application, Judgement, Place, RequestEnd, RequestSubject, Summary, Verdict};
+use rcsim_observe::summary::{Names, NodeSummary, ProgramEnd, ProgramRun, Said};
+use rcsim_observe::{
+    ActionKind, Application, ClusterState, FaultExecution, FaultLedger, NodeStatus, Place, RequestEnd,
+    RequestSubject, Summary, Verdict,
+};
 use rcsim_protocol::key_hash::digest;
 use rcsim_protocol::{Command, Reply};
 use rcsim_scenario::{Plan, Scenario, Span};
@@ -52,7 +55,7 @@ pub(crate) fn observed(faults: &[Fault], record: &str, output: &str) -> Observed
         _ => Ending::Failed(output.to_owned()),
     };
     let mut summary = summary(application, now_ns + MS);
-    summary.faults = Plan::of(&scenario).iter().map(|it| ledger(&it.id, it.kind.word(), hit_ns)).collect();
+    summary.faults = Plan::of(&scenario).iter().map(|it| ledger(&it.id, it.kind(), hit_ns)).collect();
     summary.programs.push(ProgramRun {
         id: "app".to_owned(),
         terminal: "app".to_owned(),
@@ -178,15 +181,13 @@ fn scenario(faults: &[Fault]) -> Scenario {
     scenario
 }
 
-fn ledger(id: &str, kind: &str, started_ns: Option<u64>) -> FaultLedger {
+fn ledger(id: &str, kind: ActionKind, start_ns: Option<u64>) -> FaultLedger {
+    let execution = start_ns.map(|start_ns| FaultExecution { start_ns, ..FaultExecution::default() });
     FaultLedger {
         id: id.to_owned(),
-        kind: kind.to_owned(),
-        targets: Vec::new(),
-        says: None,
-        started_ns: Vec::from_iter(started_ns),
-        must_fire: false,
-        effect: BTreeMap::new(),
+        kind: Some(kind),
+        executions: Vec::from_iter(execution),
+        ..FaultLedger::default()
     }
 }
 
@@ -194,15 +195,14 @@ fn summary(application: Application, sim_ns: u64) -> Summary {
     let places = ["n1", "n2", "n3"].map(str::to_owned).to_vec();
     let node = |name: &String| NodeSummary {
         name: name.clone(),
-        role: "",
+        role: NodeStatus::Master,
         config_epoch: Default::default(),
         slots: Default::default(),
-        state: "ok",
+        state: ClusterState::Ok,
         master: (name == "n3").then(|| "n1".to_owned()),
         offset: None,
         lag: None,
     };
-    let judgement = Some(Judgement::default().of_applications(vec![application]).into());
     Summary {
         scenario: "x".to_owned(),
         seed: 1,
@@ -226,6 +226,14 @@ fn summary(application: Application, sim_ns: u64) -> Summary {
         expectations: Vec::new(),
         records: Vec::new(),
         operations: Vec::new(),
-        names: Names { judgement, places, ..Names::default() },
+        names: Names { places, ..Names::default() },
+        judgement: Default::default(),
+        impact: Default::default(),
+        circumstances: Default::default(),
+        applications: vec![application],
+        unchecked: Vec::new(),
+        is_aborted: false,
+        best_confirmation: None,
+        catalogue: Vec::new(),
     }
 }

@@ -10,7 +10,7 @@ const SECOND_NS: u64 = 1_000_000_000;
 
 /// The runner starts at time 0, and has these events at `at_ns`.
 fn reporting(mut run: Observed, runner: &str, events: &[Value], at_ns: u64) -> Observed {
-    let application = &mut run.summary.details_mut().applications[0];
+    let application = &mut run.summary.applications[0];
     let started = (0, json!({ "event": "started", "runner": runner }).to_string().into_bytes());
     let later = events.iter().map(|event| (at_ns, event.to_string().into_bytes()));
     application.test_report = [started].into_iter().chain(later).collect();

@@ -4,7 +4,7 @@
 //! nothing to do with it. Such a result counts only if it also holds with other seeds, in which the whole timeline has
 //! the harm often enough.
 
-use rcsim_observe::{Event, Impact, Place, Summary};
+use rcsim_observe::{Event, Place, Summary};
 
 use super::{Harm, RerunResult, Reruns, Suspect};
 
@@ -169,8 +169,9 @@ impl<'r> Trials<'r> {
             has_harm,
             amount: measure.of(&run)?,
             has_failover: restarted_master.is_some_and(|master| was_replaced(&run, master)),
-            has_other_targets: ledgers
-                .any(|(other, own)| other.fired() && own.fired() && other.targets != own.targets),
+            has_other_targets: ledgers.any(|(other, own)| {
+                other.fired() && own.fired() && other.overall().labels() != own.overall().labels()
+            }),
         })
     }
 
@@ -178,7 +179,7 @@ impl<'r> Trials<'r> {
         let run = self.run(&omission.suspects, offset)?;
         // Nodes that never come back are spared every later harm, whatever its cause.
         let is_spared = omission.is_restart
-            && Impact::of(&run).is_still_down()
+            && run.impact.is_still_down()
             && self.harm.measure.of(&run) < Some(self.amount);
         if is_spared { None } else { Some(run) }
     }

@@ -3,9 +3,9 @@
 use std::cmp::Reverse;
 use std::ops::RangeInclusive;
 
-use rcsim_observe::circumstances::{Circumstances, ClientValues, StaleSeries};
+use rcsim_observe::circumstances::{ClientValues, StaleSeries};
 use rcsim_observe::reason::SlotMark;
-use rcsim_observe::{ActionKind, ClientFailure, Event, Impact, Place};
+use rcsim_observe::{ActionKind, ClientFailure, Event, Place};
 use rcsim_protocol::SharedSort;
 use rcsim_protocol::phrases::{counted_with_commas, with_commas};
 use rcsim_report::blocks::BlockGroup;
@@ -29,7 +29,7 @@ pub(super) fn incident(run: RecordedRun<'_>) -> Option<Incident> {
 }
 
 fn failing(run: RecordedRun<'_>) -> Option<Incident> {
-    let downtimes = &Impact::of(run.summary).write_downtimes;
+    let downtimes = &run.summary.impact.write_downtimes;
     let outage_before = |failure: &ClientFailure| {
         let last = downtimes.iter().rfind(|it| it.from_ns <= failure.last_ns);
         last.filter(|it| failure.first_ns <= it.until_ns + AFTERMATH_NS)
@@ -45,7 +45,9 @@ fn failing(run: RecordedRun<'_>) -> Option<Incident> {
     let from_ns = alike().map(start_ns).min()?;
     let until_ns = alike().map(|it| it.last_ns).max()?;
     let client = run.names.client(failure.client);
-    let fails_to_the_end = Impact::of(run.summary)
+    let fails_to_the_end = run
+        .summary
+        .impact
         .failing_clients
         .iter()
         .any(|it| it.client == failure.client && it.why == failure.why);
@@ -105,7 +107,7 @@ pub(super) fn stale_reads(run: RecordedRun<'_>) -> Option<Incident> {
         rounded(stalest_ns)
     );
     let severity = if stalest_ns < SECOND_NS { Severity::Hiccup } else { Severity::Interruption };
-    let mut series = Circumstances::of(&run).stale_series.clone();
+    let mut series = run.circumstances.stale_series.clone();
     series.shared_sort_by_key(|it| Reverse(it.count));
     let mut causes = Vec::from_iter(series.iter().take(SERIES_SHOWN).map(|it| stale_series(run, it)));
     match causes.first_mut() {
@@ -146,7 +148,7 @@ fn earlier_fault(run: RecordedRun<'_>, series: &StaleSeries, master: Place) -> O
 
 /// Slow requests, and the blocks that were about as long.
 fn slow(run: RecordedRun<'_>) -> Option<Incident> {
-    let slowest_ns = Impact::of(&run).slowest_ns()?;
+    let slowest_ns = run.impact.slowest_ns()?;
     let is_master = |place: Place| run.states.at(place, run.sim_ns).is_some_and(|state| state.has_slots);
     let blocks = BlockGroup::largest(&run, &is_master, 0..=run.sim_ns)
         .filter(|it| (it.longest_ns / 2..=it.total_ns * 2).contains(&slowest_ns));

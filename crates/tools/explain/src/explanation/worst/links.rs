@@ -151,8 +151,7 @@ pub(super) fn failed_save(run: RecordedRun<'_>, place: Place, until_ns: u64) -> 
         matches!(event, Event::RdbSaveFailed | Event::AofError)
     });
     let at_ns = failed.map_or(until_ns, |failed| run.records[failed].at_ns);
-    let kills_child =
-        |it: Execution<'_>| it.kind == ActionKind::Crash && it.ledger.says.is_some() && it.hits(place);
+    let kills_child = |it: Execution<'_>| it.ledger.hits_child && it.hits(place);
     fault_at(run, ActionKind::Disk, place, at_ns.saturating_sub(SECOND_NS)..=at_ns)
         .or_else(|| Execution::last(run, at_ns, &kills_child).map(Execution::cause))
 }

@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use litemap::LiteMap;
 use rcsim_observe::reason::PromotionCause;
-use rcsim_observe::{ActionKind, Event, Impact, Loss, LossCause, Place, Record};
+use rcsim_observe::{ActionKind, Event, Loss, LossCause, Place, Record};
 use rcsim_protocol::phrases::with_commas;
 use rcsim_report::answer::lost_data_clause;
 use rcsim_report::ending::slots_in_words;
@@ -26,7 +26,7 @@ type LossGroups<'a> = LiteMap<(LossCause, Option<Place>), Vec<&'a Loss>>;
 
 /// The lost keys of the data set, with the cause of the largest loss.
 pub(super) fn of_keys(run: RecordedRun<'_>) -> Option<Incident> {
-    let impact = Impact::of(run.summary);
+    let impact = &run.summary.impact;
     let loss = impact.data_losses.iter().rev().max_by_key(|it| it.count.keys)?;
     let master = loss.master;
     let at_ns = loss.at_ns;

@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use rcsim_observe::impact::{FailedOperation, OperationFailure};
 use rcsim_observe::summary::ProgramRun;
-use rcsim_observe::{Event, EventKind, Impact, Place, Record};
+use rcsim_observe::{Event, EventKind, Place, Record};
 use rcsim_report::time::rounded;
 use rcsim_report::{failed_operations, reason_text};
 
@@ -27,8 +27,7 @@ pub(super) fn incidents(run: RecordedRun<'_>) -> Vec<Incident> {
 
 /// The first command or program that failed, or else a slot that was left open.
 fn failed_entry(run: RecordedRun<'_>) -> Option<Incident> {
-    let Some(operation) = Impact::of(run.summary).failed_operations.iter().find(|it| it.entry.is_some())
-    else {
+    let Some(operation) = run.summary.impact.failed_operations.iter().find(|it| it.entry.is_some()) else {
         let (effect, opened) = open_slot(run)?;
         let causes = vec![Cause::new("a move began and did not end".to_owned(), [opened])];
         let incident = Incident::new(
@@ -66,7 +65,7 @@ fn failed_entry(run: RecordedRun<'_>) -> Option<Incident> {
 
 /// The first slot that is open at the end, in words, and the record that opened it.
 fn open_slot(run: RecordedRun<'_>) -> Option<(String, usize)> {
-    let (open, others) = Impact::of(run.summary).open_slots.split_first()?;
+    let (open, others) = run.summary.impact.open_slots.split_first()?;
     let more =
         if others.is_empty() { String::new() } else { format!(", one of {} open slots", others.len() + 1) };
     let places = [&open.migrating[..], &open.importing[..]].concat();

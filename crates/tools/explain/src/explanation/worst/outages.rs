@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 
 use rcsim_observe::impact::{DownCause, Downtime, ShardDowntime};
 use rcsim_observe::reason::{FailCleared, SlotMark, StateCause};
-use rcsim_observe::{Event, Impact, Place};
+use rcsim_observe::{Event, Place};
 use rcsim_protocol::phrases::{agreeing, counted_with_commas, with_commas};
 use rcsim_protocol::{SLOT_COUNT, SharedSort, SlotSet};
 use rcsim_report::blocks::BlockGroup;
@@ -25,7 +25,7 @@ pub(super) fn incidents(run: RecordedRun<'_>) -> Vec<Incident> {
 }
 
 fn outage(run: RecordedRun<'_>) -> Option<Incident> {
-    let all = &Impact::of(run.summary).downtimes;
+    let all = &run.summary.impact.downtimes;
     let worst = all.iter().max_by_key(|it| (!it.has_ended && it.length_ns() >= SECOND_NS, it.length_ns()))?;
     let mut incident = of_downtime(run, worst)?;
     if all.len() > 1 {
@@ -36,13 +36,13 @@ fn outage(run: RecordedRun<'_>) -> Option<Incident> {
 
 /// The outage that was going on at a time.
 pub(super) fn at(run: RecordedRun<'_>, at_ns: u64) -> Option<Incident> {
-    let all = &Impact::of(run.summary).downtimes;
+    let all = &run.summary.impact.downtimes;
     of_downtime(run, all.iter().find(|it| (it.from_ns..=it.until_ns).contains(&at_ns))?)
 }
 
 /// The outage after the fault that cost the most requests, with the cause of the next one. `None` if that fault had none.
 pub(super) fn costliest(run: RecordedRun<'_>) -> Option<Incident> {
-    let impact = Impact::of(run.summary);
+    let impact = &run.summary.impact;
     let mut faults = Vec::from_iter(impact.faults.iter().filter(|fault| fault.not_served > 0));
     faults.shared_sort_by_key(|fault| Reverse(fault.not_served));
     let mut incidents = faults.into_iter().map(|fault| {
@@ -113,7 +113,7 @@ fn of_downtime(run: RecordedRun<'_>, downtime: &Downtime) -> Option<Incident> {
 }
 
 fn evictions(run: RecordedRun<'_>) -> Option<Incident> {
-    let evictions = Impact::of(run.summary).evictions.as_ref()?;
+    let evictions = run.summary.impact.evictions.as_ref()?;
     let master = run.records.iter().find(|it| matches!(it.event, Event::KeyEvicted { .. }))?.place?;
     let masters = quotes::few_nodes(run, &evictions.masters);
     let keys = counted_with_commas(evictions.count, "key");
@@ -312,7 +312,7 @@ fn spread(run: RecordedRun<'_>, downtime: &Downtime) -> Option<String> {
 
 /// That rcsim ended the fault behind an incident.
 pub(super) fn final_heal(run: RecordedRun<'_>, incident: &Incident) -> Option<String> {
-    let impact = Impact::of(run.summary);
+    let impact = &run.summary.impact;
     let healed_ns = impact.healed_ns.filter(|healed_ns| *healed_ns <= incident.until_ns)?;
     let mut entries = incident.evidence().into_iter().filter_map(|record| Execution::of(run, record));
     let entry = entries.find(|it| impact.healed_faults.contains(&(it.number as usize)))?;

@@ -2,11 +2,11 @@
 
 use std::ops::RangeInclusive;
 
-use rcsim_observe::circumstances::{Circumstances, ScenarioValues};
+use rcsim_observe::circumstances::ScenarioValues;
 use rcsim_observe::{ActionKind, Place};
 use rcsim_protocol::Settings;
 use rcsim_protocol::phrases::{agreeing, enumerated};
-use rcsim_report::fault::{beginning, obstacle};
+use rcsim_report::fault::beginning;
 use rcsim_report::time::length;
 
 use super::{Cause, SECOND_NS};
@@ -49,9 +49,9 @@ impl Execution<'_> {
         let was = agreeing(targets.len(), "was", "were");
         let says = self.ledger.says.as_deref().map(beginning);
         let sides: Vec<String> =
-            self.sides().into_iter().filter(|it| !it.is_empty()).map(|it| self.hosts(it)).collect();
+            self.sides().iter().filter(|it| !it.is_empty()).map(|it| self.hosts(it)).collect();
         match self.kind {
-            kind if obstacle(self.ledger).is_some() => format!("{} was tried and given up", kind.word()),
+            kind if self.facts.obstacle.is_some() => format!("{} was tried and given up", kind.word()),
             ActionKind::LoseReply => format!("a reply of {} was lost", sides.join(" to ")),
             ActionKind::LoseWrite => format!("{who} was killed before it had replicated a write"),
             ActionKind::ResetConnection => format!("a connection between {} was reset", sides.join(" and ")),
@@ -61,7 +61,7 @@ impl Execution<'_> {
             ActionKind::LagReplicas => {
                 format!("replication lagged {} from {}", says.unwrap_or_default(), sides.join(" to "))
             }
-            ActionKind::Crash if says.is_some() => format!("the forked child of {who} was killed"),
+            ActionKind::Crash if self.ledger.hits_child => format!("the forked child of {who} was killed"),
             ActionKind::Crash => format!("{who} {was} killed"),
             ActionKind::PowerOff => format!("{who} lost power"),
             ActionKind::Stop => format!("{who} {was} shut down"),
@@ -145,7 +145,7 @@ pub(in crate::explanation) fn command(
 }
 
 pub(super) fn values(run: RecordedRun<'_>) -> Option<&ScenarioValues> {
-    Circumstances::of(run.summary).values.as_ref()
+    run.summary.circumstances.values.as_ref()
 }
 
 /// The network of the scenario, unless it is the default one.

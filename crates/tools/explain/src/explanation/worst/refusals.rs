@@ -1,6 +1,5 @@
 //! Why a running node refused requests, or let them wait.
 
-use rcsim_observe::circumstances::Circumstances;
 use rcsim_observe::reason::{StateCause, StateHold};
 use rcsim_observe::{ActionKind, Event, Place};
 use rcsim_report::answer::link_backlogs;
@@ -114,7 +113,7 @@ pub(super) fn over_maxmemory(run: RecordedRun<'_>, master: Place, at_ns: u64) ->
     let limits = settings(run, master, at_ns, &["maxmemory", "maxmemory-policy"]);
     let reached =
         run.last_at(master, 0..run.count_until(at_ns), |it| matches!(it, Event::MaxmemoryReached { .. }));
-    let backlogs = &Circumstances::of(&run).link_backlogs;
+    let backlogs = &run.circumstances.link_backlogs;
     let backlog = backlogs.iter().find(|it| it.node == master && (it.from_ns..=it.until_ns).contains(&at_ns));
     let queued = backlog.map(|backlog| {
         let limit = settings(run, master, at_ns, &["cluster-link-sendbuf-limit"]);

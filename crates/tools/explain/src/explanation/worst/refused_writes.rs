@@ -3,7 +3,6 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use rcsim_observe::Impact;
 use rcsim_observe::impact::{DownCause, DownPhase, Downtime, ShardDowntime};
 use rcsim_protocol::SharedSort;
 use rcsim_protocol::phrases::agreeing;
@@ -57,7 +56,7 @@ pub(super) fn incident(run: RecordedRun<'_>) -> Option<Incident> {
 /// The refusals in groups with the same reason, the longest sum first.
 fn by_reason(run: RecordedRun<'_>) -> Vec<Vec<Refusal<'_>>> {
     use DownCause::{ClientPause, ClusterDown, DiskError, NoReplicas, OutOfMemory};
-    let impact = Impact::of(run.summary);
+    let impact = &run.summary.impact;
     let mut groups: BTreeMap<DownCause, Vec<Refusal<'_>>> = BTreeMap::new();
     for downtime in &impact.write_downtimes {
         for phase in downtime.shards.iter().rev().flat_map(|shard| shard.phases(downtime.until_ns)) {

@@ -69,7 +69,7 @@ pub(in crate::explanation) fn of_stop(run: RecordedRun<'_>, place: Place, stop: 
         | (ActionKind::LoseWrite, Event::Crashed)
         | (ActionKind::PowerOff, Event::PoweredOff)
         | (ActionKind::Stop, Event::Crashed | Event::Exited { .. }) => it.hits(place),
-        (ActionKind::Crash, Event::Crashed) => it.hits(place) && it.ledger.says.is_none(),
+        (ActionKind::Crash, Event::Crashed) => it.hits(place) && !it.ledger.hits_child,
         (_, Event::Exited { .. }) => it.sends(place, &["shutdown"]),
         _ => false,
     };

@@ -32,7 +32,7 @@ fn conclusions(scenario: &Scenario, run: &Summary) -> Vec<String> {
     let shown = Shown::of_summary(run, &BinaryReport::default(), scenario).with_result(&result, scenario);
     let mut all = vec![format!("{:?}", VerdictText::of(run)), format!("{:?}", shown.marks.keys())];
     all.extend(result.findings.iter().map(|it| format!("{} {:?} {}", it.signature, it.weight, it.times)));
-    for finding in run.judged_findings() {
+    for finding in &run.findings {
         let explanation = Explanation::of(run, ExplanationRequest::Finding(finding)).human(true, &Plain);
         all.extend([case_of(run, finding), explanation.replace(&finding.text, "")]);
     }
@@ -46,12 +46,7 @@ fn assert_wording_is_irrelevant(scenario: &Scenario, run: &Summary) {
         for (index, finding) in reworded.findings.iter_mut().enumerate() {
             finding.text = format!("Oh no{}!", "o".repeat(index * step));
         }
-        assert_eq!(
-            conclusions(scenario, &reworded.reconciled()),
-            conclusions(scenario, run),
-            "{}",
-            run.scenario
-        );
+        assert_eq!(conclusions(scenario, &reworded), conclusions(scenario, run), "{}", run.scenario);
     }
 }
 
@@ -74,13 +69,13 @@ fn the_place_of_a_crash_and_the_slot_of_a_difference_do_not_come_from_the_wordin
         [("X-30-setslot-in-a-transaction", "S21"), ("X-12-keys-deleted-behind-the-stream", "S14")]
     {
         let (scenario, mut run) = run(&format!("regressions/{name}"), &[]);
-        let finding = run.judged_findings().iter().find(|it| it.id == id).expect("the scenario shows it");
+        let finding = run.findings.iter().find(|it| it.id == id).expect("the scenario shows it");
         assert!(finding.facts.crash.is_some() || finding.facts.slot.is_some());
         assert!(signatures(&run).iter().any(|it| it.to_string() == format!("{id} as {}", &name[..4])));
         assert_wording_is_irrelevant(&scenario, &run);
         // Only findings without a known cause need these facts.
-        run.findings.iter_mut().for_each(|it| it.known_as = None);
-        assert_wording_is_irrelevant(&scenario, &run.reconciled());
+        run.findings.iter_mut().for_each(|it| (it.known_as, it.attribution) = (None, None));
+        assert_wording_is_irrelevant(&scenario, &run);
     }
 }
 
