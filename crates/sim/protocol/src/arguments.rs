@@ -151,13 +151,15 @@ fn unescape(letter: u8) -> u8 {
 
 /// The text with the `%XX` of a URL decoded.
 pub fn percent_decoded(text: &str) -> String {
-    let mut parts = text.split('%');
-    let mut bytes = parts.next().unwrap_or_default().as_bytes().to_vec();
-    for part in parts {
-        match part.get(..2).and_then(|code| u8::from_str_radix(code, 16).ok()) {
-            Some(byte) => bytes.extend([byte].iter().chain(&part.as_bytes()[2..])),
-            None => bytes.extend(b"%".iter().chain(part.as_bytes())),
-        }
+    percent_encoding::percent_decode_str(text).decode_utf8_lossy().into_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_two_hexadecimal_digits_after_a_percent_sign_are_decoded() {
+        assert_eq!(percent_decoded("p%40ss+%C3%a4 %+1 %4 %"), "p@ss+ä %+1 %4 %");
     }
-    String::from_utf8_lossy(&bytes).into_owned()
 }
