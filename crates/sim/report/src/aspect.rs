@@ -7,7 +7,7 @@ use rcsim_observe::{Aspect, Names, NodeState, PeerView, Place, Process, WorldSna
 use rcsim_protocol::{Gather, NodeFlags, NodeIx, SLOT_COUNT, Slot};
 
 use crate::fitted::wrap;
-use crate::table::{Align, table, table_within};
+use crate::table::{Align, display_width, table, table_within};
 
 /// A list names this many nodes; if there are more, the last ones are counted.
 const NAMES_IN_LIST: usize = 10;
@@ -54,7 +54,7 @@ fn beliefs(state: &WorldSnapshot, names: &Names, width: usize) -> Vec<String> {
     };
     let rows: Vec<Vec<String>> = std::iter::once(head).chain(viewers.iter().map(row)).collect();
     let lines = table(&rows, &vec![Align::Left; known.len() + 1]);
-    match lines.iter().all(|line| line.chars().count() <= width) {
+    match lines.iter().all(|line| display_width(line) <= width) {
         true => lines,
         false => belief_sentences(&viewers, &known, width),
     }

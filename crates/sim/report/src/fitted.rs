@@ -8,13 +8,14 @@ use crate::escape::in_line;
 use crate::narration::{StoryLine, aligned};
 use crate::paint::{Paint, Plain, Style};
 use crate::sentence::{Symbol, WhyKind};
+use crate::table::display_width;
 use crate::time::stamp;
 
 /// Wraps a line between words. A word is never divided, not even at a hyphen, because it may be an option, a path or a
 /// key that the reader copies. The second and later lines begin with `indent`. A width of `usize::MAX` keeps the line as
 /// it is.
 pub fn wrap(line: &str, width: usize, indent: &str) -> Vec<String> {
-    if line.chars().count() <= width {
+    if display_width(line) <= width {
         return vec![line.to_owned()];
     }
     let options = Options::new(width).word_splitter(WordSplitter::NoHyphenation).break_words(false);
@@ -33,7 +34,7 @@ pub fn wrap_all(lines: impl IntoIterator<Item = String>, width: usize) -> Vec<St
 /// Formats each line of a story. If they all fit into this width, their columns are aligned. Otherwise each is a
 /// sentence that is wrapped behind its time.
 pub fn fitted(lines: &[StoryLine], digits: usize, paint: &dyn Paint, width: usize) -> Vec<Vec<String>> {
-    let fits = |line: &String| line.trim_end().chars().count() <= width;
+    let fits = |line: &String| display_width(line.trim_end()) <= width;
     if aligned(lines, digits, &Plain).iter().all(fits) {
         return aligned(lines, digits, paint).into_iter().map(|line| vec![line]).collect();
     }
@@ -73,7 +74,7 @@ fn sentence(line: &StoryLine, digits: usize, paint: &dyn Paint, width: usize) ->
         WhyKind::Circumstance => (", ", why),
         WhyKind::Reason => (": ", why),
     };
-    let indent = " ".repeat(head.chars().count());
+    let indent = " ".repeat(display_width(&head));
     // Without the head, so that a long first word stays behind it.
     let lines = wrap(&format!("{said}{sign}{why}"), width.saturating_sub(indent.len()), "");
     // The reason is painted differently. Wrapping only changes blanks, so the other characters are counted.

@@ -18,7 +18,7 @@ use crate::outline::{Forgotten, outline};
 use crate::paint::{Paint, Style};
 use crate::sentence::{Interest, Sentence, Symbol, WhyKind, say, sentence};
 use crate::slot_batches::SlotBatches;
-use crate::table::{Align, pad};
+use crate::table::{Align, display_width, pad};
 use crate::time::{length, rounded, stamp};
 use crate::verdict::finding_in_words;
 
@@ -343,7 +343,7 @@ pub fn aligned(lines: &[StoryLine], digits: usize, paint: &dyn Paint) -> Vec<Str
     };
     let what = |line: &StoryLine| in_line(&line.what()).into_owned();
     let widest = |texts: &mut dyn Iterator<Item = String>, most: usize| {
-        texts.map(|text| text.chars().count()).filter(|width| *width <= most).max().unwrap_or(0)
+        texts.map(|text| display_width(&text)).filter(|width| *width <= most).max().unwrap_or(0)
     };
     let who_width = widest(&mut lines.iter().map(who), WIDEST_WHO);
     let what_width = widest(&mut lines.iter().map(what), WIDEST_WHAT);

@@ -2,6 +2,8 @@
 
 use std::borrow::Cow;
 
+pub use textwrap::core::display_width;
+
 use crate::escape::in_line;
 
 /// The alignment of a column.
@@ -19,7 +21,7 @@ pub fn table(rows: &[Vec<String>], align: &[Align]) -> Vec<String> {
     let rows: Vec<Vec<Cow<'_, str>>> =
         rows.iter().map(|row| row.iter().map(|cell| in_line(cell)).collect()).collect();
     let width = |column: usize| {
-        rows.iter().filter_map(|row| row.get(column)).map(|cell| cell.chars().count()).max().unwrap_or(0)
+        rows.iter().filter_map(|row| row.get(column)).map(|cell| display_width(cell)).max().unwrap_or(0)
     };
     let widths: Vec<usize> = (0..align.len()).map(width).collect();
     rows.iter().map(|row| line(row, &widths, align)).collect()
@@ -30,7 +32,7 @@ pub fn table(rows: &[Vec<String>], align: &[Align]) -> Vec<String> {
 pub fn table_within(rows: &[Vec<String>], align: &[Align], width: usize) -> Vec<String> {
     let widest = |columns: &[usize]| {
         let lines = table(&chosen(rows, columns), &vec![Align::Left; columns.len()]);
-        lines.iter().map(|line| line.chars().count()).max().unwrap_or(0)
+        lines.iter().map(|line| display_width(line)).max().unwrap_or(0)
     };
     let mut groups = vec![vec![0]];
     for column in 1..align.len() {
@@ -60,10 +62,10 @@ fn line(row: &[Cow<'_, str>], widths: &[usize], align: &[Align]) -> String {
     cells.join("  ").trim_end().to_owned()
 }
 
-/// Pads text to a width in characters.
-pub(crate) fn pad(text: &str, width: usize, align: Align) -> String {
+/// Pads text to a number of columns on a terminal.
+pub fn pad(text: &str, width: usize, align: Align) -> String {
     // `{:width$}` only supports widths up to 65535, but a cell may contain the whole output of a program.
-    let blanks = " ".repeat(width.saturating_sub(text.chars().count()));
+    let blanks = " ".repeat(width.saturating_sub(display_width(text)));
     match align {
         Align::Left => format!("{text}{blanks}"),
         Align::Right => format!("{blanks}{text}"),
@@ -78,6 +80,13 @@ mod tests {
     fn columns_are_as_wide_as_their_widest_cell_counted_in_characters() {
         let rows = [vec!["✓".to_owned(), "7".to_owned()], vec!["ab".to_owned(), "1024".to_owned()]];
         assert_eq!(table(&rows, &[Align::Left, Align::Right]), ["✓      7", "ab  1024"]);
+    }
+
+    #[test]
+    fn a_wide_character_takes_two_columns_and_a_combining_one_none() {
+        let rows =
+            [["東京", "1"], ["e\u{301}", "2"], ["abc", "3"]].map(|row| row.map(str::to_owned).to_vec());
+        assert_eq!(table(&rows, &[Align::Left; 2]), ["東京  1", "e\u{301}     2", "abc   3"]);
     }
 
     #[test]

@@ -2,6 +2,7 @@
 
 use rcsim_protocol::phrases::counted;
 use rcsim_report::escape::in_line;
+use rcsim_report::table::{Align, display_width, pad};
 use rcsim_scenario::Scenario;
 
 use crate::advice::{Adviser, Instruction, started};
@@ -441,7 +442,7 @@ fn nodes(state: &ClusterState, layout: Layout) -> String {
         node if node.port == 0 => "no address".to_owned(),
         node => format!("{}:{}", in_line(&node.host), node.port),
     };
-    let widest = (0..state.nodes.len()).map(|index| address(index).chars().count()).max().unwrap_or(0);
+    let widest = (0..state.nodes.len()).map(|index| display_width(&address(index))).max().unwrap_or(0);
     let is_partial = state.is_partial();
     let line = |index: usize| {
         let node = &state.nodes[index];
@@ -468,7 +469,11 @@ fn nodes(state: &ClusterState, layout: Layout) -> String {
         };
         layout.line(
             "      ",
-            &format!("  {:<4} {id:<8}  {:<widest$}  {role}{keys}{status}", node.name, address(index)),
+            &format!(
+                "  {:<4} {id:<8}  {}  {role}{keys}{status}",
+                node.name,
+                pad(&address(index), widest, Align::Left)
+            ),
         )
     };
     let lines: String = (0..state.nodes.len()).map(line).collect();

@@ -1,7 +1,7 @@
 //! A comparison as text. People read the last rows of a terminal, so it goes from the details to the conclusion.
 
 use rcsim_report::escape::in_line;
-use rcsim_report::table::{Align, table_within};
+use rcsim_report::table::{Align, display_width, table_within};
 use rcsim_report::wrap;
 
 use super::choice::Choice;
@@ -58,7 +58,7 @@ fn of_fault(fault: &Fault, columns: &[Column<'_>], width: usize) -> Vec<String> 
     let below = [sentences([title.clone()], width), lines(&rows, true, width)].concat();
     rows[0][0] = title;
     Some(lines(&rows, true, usize::MAX))
-        .filter(|all| all.iter().all(|it| it.chars().count() <= width))
+        .filter(|all| all.iter().all(|it| display_width(it) <= width))
         .unwrap_or(below)
 }
 
