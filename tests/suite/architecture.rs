@@ -95,7 +95,7 @@ const HOUSE: &[Arrows] = &[
             "process-api", "election", "engine", "protocol", "observe", "scenario", "report", "explain", "runner",
             "app-test",
         ],
-        &["serde", "serde_json", "thiserror"],
+        &["diffy", "serde", "serde_json", "thiserror"],
     ),
     arrows(
         "rcsim",

@@ -50,11 +50,11 @@ pub enum PatchError {
     /// The text has no hunk.
     #[error("it changes no line of any file; give a unified diff, as `git diff --no-color` writes it")]
     NoChanges,
-    /// The hunk that begins in this line of the text is not valid.
+    /// The changes of a file are not valid. The text names that file, or says where it is.
     #[error(
-        "the hunk in its line {0} is damaged, cut off, or of a merge; give a unified diff, as `git diff` writes it"
+        "the diff of {0} is damaged, cut off, or of a merge; give a unified diff, as `git diff` writes it"
     )]
-    DamagedHunk(usize),
+    Damaged(String),
     /// No file of the patch has counters.
     #[error(
         "none of its files, such as {0}, has code that was compiled with --coverage; give the patch of this build, or \

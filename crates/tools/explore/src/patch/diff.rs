@@ -1,5 +1,8 @@
 //! Reads a unified diff, as `git diff`, `git format-patch` and `diff -u` write it.
 
+use diffy::Line;
+use diffy::patch_set::{ParseOptions, PatchSet};
+
 use super::PatchError;
 
 /// The changes of one file.
@@ -23,86 +26,51 @@ pub(super) struct Hunk {
 
 /// The files that have hunks. Any other text, such as a commit message, is skipped.
 pub(super) fn parse(text: &str) -> Result<Vec<FileDiff>, PatchError> {
+    if !text.lines().any(|line| line.starts_with("@@")) {
+        return Err(PatchError::NoChanges);
+    }
+    // The lines are compared with those of the source files without their ends.
+    let text: String = text.lines().flat_map(|line| [line.trim_end_matches('\r'), "\n"]).collect();
     let mut files: Vec<FileDiff> = Vec::new();
-    let mut lines = text.lines().map(|line| line.trim_end_matches('\r')).zip(1..).peekable();
-    while let Some((line, _)) = lines.next() {
-        let Some(old) = line.strip_prefix("--- ") else { continue };
-        let Some((new, _)) = lines.next_if(|(line, _)| line.starts_with("+++ ")) else { continue };
-        let path = match path_in(&new["+++ ".len()..], "b/") {
-            path if path == "/dev/null" => path_in(old, "a/"),
-            path => path,
-        };
-        let mut hunks = Vec::new();
-        while let Some((header, number)) = lines.next_if(|(line, _)| line.starts_with("@@")) {
-            let hunk = read_hunk(header, &mut lines.by_ref().map(|(line, _)| line));
-            hunks.push(hunk.ok_or(PatchError::DamagedHunk(number))?);
-            lines.next_if(|(line, _)| line.starts_with('\\'));
+    let mut place = "its first file".to_owned();
+    for file in PatchSet::parse(&text, ParseOptions::unidiff()) {
+        let file = file.map_err(|_| PatchError::Damaged(place.clone()))?;
+        let Some(patch) = file.patch().as_text() else { continue };
+        // A line of a commit message may look like one half of a header.
+        let Some((old, new)) = patch.original().zip(patch.modified()) else { continue };
+        let (path, prefix) = if new == "/dev/null" { (old, "a/") } else { (new, "b/") };
+        let path = path.strip_prefix(prefix).unwrap_or(path).to_owned();
+        // The hunks of a merge are skipped like other text, and its lines would be missing from the result.
+        if patch.hunks().is_empty() {
+            return Err(PatchError::Damaged(path));
         }
+        place = format!("the file after {path}");
+        let hunks = patch.hunks().iter().map(Hunk::new_side_of);
         match files.iter_mut().find(|file| file.path == path) {
-            Some(file) => file.hunks.append(&mut hunks),
-            None => files.extend((!hunks.is_empty()).then_some(FileDiff { path, hunks })),
+            Some(file) => file.hunks.extend(hunks),
+            None => files.push(FileDiff { path, hunks: hunks.collect() }),
         }
     }
     if files.is_empty() { Err(PatchError::NoChanges) } else { Ok(files) }
 }
 
-/// The header says how many lines follow, so a removed line may well look like the header of a file.
-fn read_hunk(header: &str, lines: &mut dyn Iterator<Item = &str>) -> Option<Hunk> {
-    let range = |text: &str| -> Option<(usize, usize)> {
-        let (start, count) = text.split_once(',').unwrap_or((text, "1"));
-        Some((start.parse().ok()?, count.parse().ok()?))
-    };
-    let (old, new) = header.strip_prefix("@@ -")?.split_once(" @@")?.0.split_once(" +")?;
-    let (_, mut old_count) = range(old)?;
-    let (start, new_count) = range(new)?;
-    let mut hunk = Hunk { start, ..Hunk::default() };
-    let mut is_removing = false;
-    while old_count > 0 || hunk.lines.len() < new_count {
-        // Mail programs remove the space from an empty line of context.
-        let line = lines.next().map(|line| if line.is_empty() { " " } else { line })?;
-        let (mark, text) = line.split_at_checked(1)?;
-        match mark {
-            "\\" => continue,
-            "+" => {}
-            " " | "-" => old_count = old_count.checked_sub(1)?,
-            _ => return None,
-        }
-        hunk.removals += u64::from(is_removing && mark == " ");
-        is_removing = mark == "-";
-        hunk.lines.extend((!is_removing).then(|| (text.to_owned(), mark == "+")));
-    }
-    hunk.removals += u64::from(is_removing);
-    (hunk.lines.len() == new_count).then_some(hunk)
-}
-
-/// The path in a header. A tab ends it, and git puts one with unusual letters in quotes.
-fn path_in(header: &str, prefix: &str) -> String {
-    let text = header.split('\t').next().unwrap_or(header);
-    let quoted = text.strip_prefix('"').and_then(|text| text.strip_suffix('"'));
-    let path = quoted.map_or_else(|| text.to_owned(), unescaped);
-    path.strip_prefix(prefix).unwrap_or(&path).to_owned()
-}
-
-fn unescaped(text: &str) -> String {
-    let mut bytes = Vec::new();
-    let mut rest = text.as_bytes();
-    loop {
-        let (byte, length) = match *rest {
-            [] => return String::from_utf8_lossy(&bytes).into_owned(),
-            [b'\\', a @ b'0'..=b'3', b @ b'0'..=b'7', c @ b'0'..=b'7', ..] => {
-                ((a - b'0') * 64 + (b - b'0') * 8 + (c - b'0'), 4)
-            }
-            [b'\\', b't', ..] => (b'\t', 2),
-            [b'\\', b'n', ..] => (b'\n', 2),
-            [b'\\', byte, ..] => (byte, 2),
-            [byte, ..] => (byte, 1),
-        };
-        bytes.push(byte);
-        rest = &rest[length..];
-    }
-}
-
 impl Hunk {
+    fn new_side_of(whole: &diffy::Hunk<'_, str>) -> Hunk {
+        let mut hunk = Hunk { start: whole.new_range().start(), ..Hunk::default() };
+        for (index, line) in whole.lines().iter().enumerate() {
+            match line {
+                Line::Context(text) => hunk.lines.push((text.trim_end_matches('\n').to_owned(), false)),
+                Line::Insert(text) => hunk.lines.push((text.trim_end_matches('\n').to_owned(), true)),
+                Line::Delete(_) => {
+                    let is_not_replaced =
+                        matches!(whole.lines().get(index + 1), None | Some(Line::Context(_)));
+                    hunk.removals += u64::from(is_not_replaced);
+                }
+            }
+        }
+        hunk
+    }
+
     /// The numbers of the added lines in a file; `None` if the file does not have the hunk. Like `patch`, this takes the
     /// nearest place at which it fits.
     pub(super) fn added_lines(&self, file: &[&str]) -> Option<Vec<u32>> {
@@ -146,8 +114,12 @@ mod tests {
     #[test]
     fn text_that_is_no_whole_diff_is_refused() {
         assert_eq!(parse("hello\n"), Err(PatchError::NoChanges));
-        for hunk in ["@@ -1,2 +1,2 @@\n one\n", "@@ -1,2 +1 @@\n one\n two\n", "@@@ -1 -1 +1 @@@\n  one\n"] {
-            assert_eq!(parse(&format!("--- a/f\n+++ b/f\n{hunk}")), Err(PatchError::DamagedHunk(3)));
+        let damaged = |place: &str| Err(PatchError::Damaged(place.to_owned()));
+        for hunk in ["@@ -1,2 +1,2 @@\n one\n", "@@ -1,2 +1 @@\n one\n two\n"] {
+            let diff = format!("--- a/f\n+++ b/f\n{hunk}");
+            assert_eq!(parse(&diff), damaged("its first file"));
+            assert_eq!(parse(&format!("{MAIL}{diff}")), damaged("the file after gone.c"));
         }
+        assert_eq!(parse(&format!("{MAIL}--- a/f\n+++ b/f\n@@@ -1 -1 +1 @@@\n  one\n")), damaged("f"));
     }
 }
