@@ -22,8 +22,8 @@ use rcsim_shell::{Call, Interpreter, Machine, RunningCall, Writer};
 
 /// A scenario is refused with an error, or is the same after it was written and read again.
 pub fn scenario(bytes: &[u8]) {
-    let Ok(text) = rcsim_scenario::decode(bytes) else { return };
-    let (scenario, diagnostics) = rcsim_scenario::check(&text, "fuzz.json", &rcsim_runner::vocabulary(), &[]);
+    let Ok(text) = str::from_utf8(bytes) else { return };
+    let (scenario, diagnostics) = rcsim_scenario::check(text, "fuzz.json", &rcsim_runner::vocabulary(), &[]);
     assert_eq!(scenario.is_none(), diagnostics.has_errors());
     diagnostics.render(Colour::Plain);
     if let Some(scenario) = scenario {
@@ -33,10 +33,10 @@ pub fn scenario(bytes: &[u8]) {
 
 /// A compose file or a file of valkey-fuzzer is refused with an error, or gives a valid scenario.
 pub fn yaml(bytes: &[u8]) {
-    let Ok(text) = rcsim_scenario::decode(bytes) else { return };
-    check_import(match is_fuzzer_file(&text) {
-        true => import_fuzzer(&text, "fuzz.yaml"),
-        false => import_compose(&text, "cluster-enabled yes\n"),
+    let Ok(text) = str::from_utf8(bytes) else { return };
+    check_import(match is_fuzzer_file(text) {
+        true => import_fuzzer(text, "fuzz.yaml"),
+        false => import_compose(text, "cluster-enabled yes\n"),
     });
 }
 

@@ -167,6 +167,7 @@ const HOUSE: &[Arrows] = &[
             "anstream",
             "anstyle",
             "base64",
+            "encoding_rs_io",
             "httparse",
             "indicatif",
             "mimalloc",

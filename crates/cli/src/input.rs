@@ -7,7 +7,7 @@
 //! | [`stored_command`] | checks that the command of a stored sweep still reads the same scenario |
 //! | [`servers`] | opens the server binaries of `--server` |
 //! | [`programs`], [`program_inputs`], [`build_tools`] | `-- PROGRAM` and `--allow-exec`; its files and secrets; compilers |
-//! | [`input_line`] | lines of standard input |
+//! | [`text`], [`input_line`] | the encoding of a file; lines of standard input |
 
 pub(crate) mod arguments;
 pub(crate) mod build_tools;
@@ -19,4 +19,5 @@ pub(crate) mod secrets;
 pub(crate) mod servers;
 pub(crate) mod source;
 pub(crate) mod stored_command;
+pub(crate) mod text;
 pub(crate) mod unused_options;

@@ -117,7 +117,7 @@ fn read(path: &Path) -> Result<Answer, String> {
     if bytes.starts_with(b"PK\x03\x04") {
         return Err("it is a ZIP archive or an office document; unpack it, or save it as text".to_owned());
     }
-    Answer::read(&source::lossy_text(&bytes))
+    Answer::read(&crate::input::text::lossy(&bytes)?)
 }
 
 fn print(path: &Path, grade: &Grade, format: GradeFormat, terminal: &Terminal) -> Result<(), CommandError> {

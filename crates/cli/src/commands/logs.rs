@@ -1,18 +1,16 @@
 //! `rcsim import logs`: which faults explain the logs of a real cluster?
 
 use std::fs::File;
-use std::io::{self, BufRead, BufReader};
+use std::io::{self, Read};
 use std::path::Path;
 
 use rcsim_logs::{IncidentExplanation, Log, LoggedIncident, Window, answer, read, report, scenario};
 
 use crate::exit::{CommandError, Exit};
 use crate::input::arguments::{LogsArguments, LogsFormat};
+use crate::input::text;
 use crate::output::terminal::Terminal;
 use crate::output::used_files;
-
-/// Bytes that are read at once.
-const BUFFER: usize = 1 << 18;
 
 /// Prints what happened, and writes a scenario of it.
 pub(crate) fn import(arguments: &LogsArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
@@ -27,8 +25,9 @@ pub(crate) fn import(arguments: &LogsArguments, terminal: &Terminal) -> Result<E
     let mut logs: Vec<Log> = Vec::new();
     for file in &arguments.files {
         let name = file.display().to_string();
-        let found =
-            open(file).and_then(|source| read(&name, source, window).map_err(|error| error.to_string()));
+        let found = open(file).and_then(|source| {
+            read(&name, text::decoding(source), window).map_err(|error| error.to_string())
+        });
         logs.extend(found.map_err(|error| CommandError::Message(format!("{name}: {error}")))?);
     }
     if logs.iter().all(|log| log.activity.is_empty()) {
@@ -65,13 +64,13 @@ pub(crate) fn import(arguments: &LogsArguments, terminal: &Terminal) -> Result<E
     Ok(Exit::Done)
 }
 
-fn open(file: &Path) -> Result<Box<dyn BufRead>, String> {
+fn open(file: &Path) -> Result<Box<dyn Read>, String> {
     if file == Path::new("-") {
-        return Ok(Box::new(BufReader::with_capacity(BUFFER, io::stdin())));
+        return Ok(Box::new(io::stdin()));
     }
     if file.is_dir() {
         return Err("it is a folder; name the log files in it".to_owned());
     }
     let file = File::open(file).map_err(|error| format!("cannot read it: {error}"))?;
-    Ok(Box::new(BufReader::with_capacity(BUFFER, file)))
+    Ok(Box::new(file))
 }

@@ -12,7 +12,7 @@ use rcsim_runner::Binary;
 use crate::exit::CommandError;
 use crate::input::arguments::ExploreArguments;
 use crate::input::servers::OpenBinaries;
-use crate::input::source;
+use crate::input::text;
 use crate::output::used_files;
 
 /// The coverage of one sweep.
@@ -98,7 +98,7 @@ fn read(path: &Path) -> io::Result<String> {
     if reader.take(LARGEST).read_to_end(&mut bytes)? as u64 == LARGEST {
         return Err(io::Error::other(format!("it exceeds the limit of {} MiB", LARGEST >> 20)));
     }
-    Ok(source::lossy_text(&bytes))
+    text::lossy(&bytes).map_err(io::Error::other)
 }
 
 fn because(error: impl Display) -> CommandError {

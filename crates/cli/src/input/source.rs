@@ -16,7 +16,7 @@ use rcsim_scenario::{
 
 use crate::exit::CommandError;
 use crate::input::arguments::{ComposeFileArguments, ScenarioArguments};
-use crate::input::compose;
+use crate::input::{compose, text};
 use crate::library;
 use crate::output::terminal::Terminal;
 use crate::output::used_files;
@@ -128,7 +128,7 @@ pub(crate) fn find_file(path: &Path) -> Result<ScenarioSource, CommandError> {
 fn standard_input() -> Result<ScenarioSource, CommandError> {
     used_files::protect_standard_input()?;
     let read = read_limited(std::io::stdin()).map_err(|error| error.to_string());
-    let text = read.and_then(|bytes| rcsim_scenario::decode(&bytes).map_err(|error| error.to_string()));
+    let text = read.and_then(|bytes| text::exact(&bytes));
     let text = text.map_err(|error| CommandError::Message(format!("cannot read standard input: {error}")))?;
     Ok(ScenarioSource { name: "<stdin>".to_owned(), text, imported: None, defaults: Vec::new() })
 }
@@ -165,7 +165,7 @@ fn text_of(path: &Path) -> Result<String, String> {
         return Err("it is a folder; name a file in it".to_owned());
     }
     let bytes = File::open(path).and_then(read_limited).map_err(|error| error.to_string())?;
-    rcsim_scenario::decode(&bytes).map_err(|error| error.to_string())
+    text::exact(&bytes)
 }
 
 /// The error for a file or a folder whose scenario has `exec`.
@@ -174,12 +174,6 @@ pub(crate) fn exec_not_allowed(name: &str) -> CommandError {
         "{name} has \"exec\" entries, which run programs of this machine; if you trust them, give --allow-exec to \
          `rcsim run`, `explore`, `shrink`, `compare` or `explain`"
     ))
-}
-
-/// Like [`rcsim_scenario::decode`], but replaces the bytes that are not text.
-pub(crate) fn lossy_text(bytes: &[u8]) -> String {
-    rcsim_scenario::decode(bytes)
-        .unwrap_or_else(|_| rcsim_scenario::without_mark(&String::from_utf8_lossy(bytes)).to_owned())
 }
 
 fn not_found(wanted: &str) -> String {

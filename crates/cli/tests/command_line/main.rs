@@ -27,6 +27,7 @@
 //! | `documented`, `pages` | the commands in the manual; the output that it shows |
 //! | `subcommands` | the page that is generated from the help |
 //! | `files` | pipes, new folders, two processes in one sweep |
+//! | `encodings` | input files in UTF-16, with a byte order mark, or with invalid bytes |
 //! | `overwriting`, `output_kinds`, `signals` | outputs that would replace other files; the rule for each option; SIGTERM and SIGHUP |
 //! | `options` | options without effect, and unusual combinations that work |
 //! | `consistency` | options and formats that commands share, hints, and the terms that reports print |
@@ -60,6 +61,7 @@ mod compose_projects;
 mod consistency;
 mod documented;
 mod earlier_versions;
+mod encodings;
 mod exploring;
 mod files;
 #[path = "../../../../tests/golden/compare.rs"]

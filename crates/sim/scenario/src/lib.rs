@@ -9,7 +9,6 @@
 //! | `migrations` | converts the forms of earlier releases while they are read |
 //! | `keys` | declares the types of the model together with their keys, readers and writers |
 //! | `table` | every key of the format, from these declarations |
-//! | `encoding` | decodes files |
 //! | `gather` | builds maps and sets with little machine code |
 //! | `limits` | the largest files, counts and depths |
 //! | `source`, `overrides` | parses texts to a tree with positions; applies `--set` options |
@@ -33,7 +32,6 @@ pub mod checksum;
 mod cli_call;
 pub mod code;
 mod diagnostic;
-mod encoding;
 mod json;
 mod keys;
 mod limits;
@@ -61,7 +59,6 @@ pub use absent_servers::{ABSENT_VARIABLE, AbsentServers};
 pub use cli_call::{CliCall, PretendedCluster, host_and_port, is_local};
 pub use code::{CODES, Code, explain};
 pub use diagnostic::{Colour, Diagnostic, Diagnostics, Severity};
-pub use encoding::{BYTE_ORDER_MARK, NotText, decode, without_mark};
 pub use limits::{LONGEST_DELAY, limited_duration, read_limited};
 pub use model::*;
 pub use overrides::whole_path;
@@ -121,7 +118,8 @@ pub fn check_with_files(
     overrides: &[(&str, &str)],
     files: Option<&dyn ScenarioFiles>,
 ) -> (Option<Scenario>, Diagnostics) {
-    let text = encoding::without_mark(text);
+    // Users of the library read their files themselves, and `read_to_string` keeps a byte order mark.
+    let text = text.strip_prefix('\u{feff}').unwrap_or(text);
     let mut sources = vec![SourceText { name: name.to_owned(), text: text.to_owned() }];
     sources.extend(overrides.iter().map(overrides::source_of));
     let mut diagnostics = Diagnostics::new(sources);

@@ -105,7 +105,7 @@ impl Output {
     /// Opens the files of `--expect`, `--write-expected` and `--html`, so that a wrong path is reported before the search.
     pub(super) fn open(options: &OutputOptions<'_>) -> Result<Output, CommandError> {
         let read = |path: &Path| {
-            Accepted::parse(rcsim_scenario::without_mark(&source::read(path)?.text)).map_err(|(line, why)| {
+            Accepted::parse(&source::read(path)?.text).map_err(|(line, why)| {
                 CommandError::Message(format!("{}, line {line}: {why}", path.display()))
             })
         };

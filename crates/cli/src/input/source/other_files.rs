@@ -9,7 +9,7 @@ use super::ScenarioSource;
 
 /// The help for a text that is not JSON; `None` if it is no such file.
 pub(super) fn help(source: &ScenarioSource) -> Option<String> {
-    let text = rcsim_scenario::without_mark(&source.text);
+    let text = source.text.as_str();
     // A scenario with a slip may quote any of these files.
     if text.trim_start().starts_with(['{', '/']) {
         return None;

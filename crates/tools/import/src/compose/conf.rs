@@ -6,7 +6,7 @@ use rcsim_protocol::settings::file::{
 };
 use rcsim_protocol::settings::{DirectiveEffect, Reason, Release, Releases};
 use rcsim_protocol::{Settings, Version};
-use rcsim_scenario::{BYTE_ORDER_MARK, SourceText, TextRange, code};
+use rcsim_scenario::{SourceText, TextRange, code};
 
 use super::mounts::{self, Mount, MountedFile};
 use super::rehearsal::StartedServer;
@@ -470,7 +470,7 @@ fn shown(line: &str) -> String {
 
 /// The next step for a refused line, if its cause is known.
 fn help(line: &str, error: &LineError) -> Option<String> {
-    if line.starts_with(BYTE_ORDER_MARK) {
+    if line.starts_with('\u{feff}') {
         let help = "the file begins with a byte order mark, which Redis takes for a part of the first word: save it as \
                     UTF-8 without one";
         return Some(help.to_owned());

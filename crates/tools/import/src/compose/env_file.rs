@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use rcsim_scenario::{SourceText, TextRange, code, without_mark};
+use rcsim_scenario::{SourceText, TextRange, code};
 
 use super::Import;
 use super::interpolate::{self, Lookup};
@@ -26,7 +26,8 @@ pub(super) struct EnvFile<'a> {
 /// Adds the variables of a file to `values`; `None` if there was an error, which has been reported.
 pub(super) fn read(file: &EnvFile<'_>, values: &mut Values, import: &mut Import<'_>) -> Option<()> {
     let name = file.path.trim_start_matches("./");
-    let text = without_mark(file.text);
+    // Compose skips a byte order mark, unlike the programs in its containers.
+    let text = file.text.trim_start_matches('\u{feff}');
     let source = match import.diagnostics.source_of(name) {
         Some(known) if import.diagnostics.text_of(known) == text => known,
         _ => import.diagnostics.add_source(SourceText { name: name.to_owned(), text: text.to_owned() }),

@@ -3,7 +3,7 @@
 //! Each file has its variables replaced and its paths rewritten. Then it gets what it includes and extends, is merged into
 //! the files before it, and the result is checked.
 
-use rcsim_scenario::{SourceText, TextRange, TreeData, TreeNode, code, is_free, without_mark};
+use rcsim_scenario::{SourceText, TextRange, TreeData, TreeNode, code, is_free};
 
 use super::env_file::{self, EnvFile, Values};
 use super::interpolate::{self, Lookup};
@@ -168,7 +168,8 @@ fn read(path: &str, place: TextRange, import: &mut Import<'_>) -> Option<String>
 
 /// Reads the YAML documents of a file; `place` refers to the file.
 pub(super) fn documents(path: &str, place: TextRange, import: &mut Import<'_>) -> Option<Vec<TreeNode>> {
-    let text = without_mark(&read(path, place, import)?).to_owned();
+    // Compose skips a byte order mark, unlike the programs in its containers.
+    let text = read(path, place, import)?.trim_start_matches('\u{feff}').to_owned();
     import.spend(0, text.len(), place)?;
     let source =
         import.diagnostics.add_source(SourceText { name: path.trim_start_matches("./").to_owned(), text });

@@ -82,7 +82,6 @@ use litemap::LiteMap;
 use rcsim_scenario::passwords::{self, Passwords};
 use rcsim_scenario::{
     Code, Diagnostic, Diagnostics, PublishedPort, Scenario, SourceText, TextRange, TreeNode, code,
-    without_mark,
 };
 
 pub use self::loader::MAIN_FILES;
@@ -217,7 +216,7 @@ pub struct ComposeProject {
 impl ComposeProject {
     /// The project of this file. If Docker would find the file by itself, its override file and `COMPOSE_FILE` apply.
     pub fn of_file(name: &str, text: &str) -> ComposeProject {
-        let main = SourceText { name: name.to_owned(), text: without_mark(text).to_owned() };
+        let main = SourceText { name: name.to_owned(), text: text.to_owned() };
         ComposeProject { main: Some(main), ..ComposeProject::default() }
     }
 

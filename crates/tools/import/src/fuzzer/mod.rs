@@ -27,7 +27,6 @@ mod waves;
 
 use rcsim_scenario::{
     ClientSpec, Code, Diagnostic, Diagnostics, Rate, Scenario, SourceText, Span, TextRange, TreeNode, code,
-    without_mark,
 };
 
 use crate::compose::{IgnoredKey, Imported};
@@ -40,7 +39,6 @@ const COMPOSE: &str = "services";
 
 /// Whether a text is a file of valkey-fuzzer, judged by the keys at its top. Files with errors are recognised, too.
 pub fn is_fuzzer_file(text: &str) -> bool {
-    let text = without_mark(text);
     if !MARKS.iter().chain(&["components"]).any(|mark| text.contains(mark)) {
         return false;
     }
@@ -64,7 +62,6 @@ pub fn is_fuzzer_file(text: &str) -> bool {
 /// Imports a scenario file of valkey-fuzzer with this name. The result is `None` exactly if there is an error among the
 /// diagnostics.
 pub fn import_fuzzer(text: &str, name: &str) -> (Option<Imported>, Diagnostics) {
-    let text = without_mark(text);
     let source = SourceText { name: name.to_owned(), text: text.to_owned() };
     let mut import =
         FuzzerImport { diagnostics: Diagnostics::new(vec![source]), ignored: Vec::new(), notes: Vec::new() };

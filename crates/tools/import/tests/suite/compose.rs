@@ -162,8 +162,9 @@ fn an_included_file_is_read_where_it_is_mounted() {
 }
 
 #[test]
-fn a_byte_order_mark_is_no_part_of_a_compose_file_and_ends_a_redis() {
-    let text = "\u{feff}services:\n  a: {image: 'redis:7.0', command: redis-server /c/node.conf, volumes: ['.:/c']}\n";
+fn a_byte_order_mark_in_its_configuration_ends_a_redis() {
+    let text =
+        "services:\n  a: {image: 'redis:7.0', command: redis-server /c/node.conf, volumes: ['.:/c']}\n";
     accepted(import_text(text, "cluster-enabled yes\n"));
     let (refused, diagnostics) = import_text(text, "\u{feff}# my cluster\ncluster-enabled yes\n");
     let said = diagnostics.to_string();

@@ -95,7 +95,7 @@ fn victims_are_drawn_by_their_role_and_left_alone_if_the_cluster_needs_them() {
 fn files_are_recognised_by_the_keys_at_their_top() {
     for text in [
         "scenario_id: x\nexperiment: {id: y}\n",
-        "\u{feff}# comment\r\nseed: 5\r\n\"scenario_id\" : x\r\n",
+        "# comment\r\nseed: 5\r\n\"scenario_id\" : x\r\n",
         "{scenario_id: x, experiment: {id: y}}",
         "batch_id: x\n",
         "id: valkey.x\ncomponents: []\n",

@@ -1,4 +1,4 @@
-//! The lines of a log, one at a time, whatever its encoding: logs of a year must not have to fit into memory.
+//! The lines of a log, one at a time: logs of a year must not have to fit into memory.
 
 use std::io::{self, BufRead};
 
@@ -10,25 +10,16 @@ const LONGEST: usize = 1 << 20;
 /// Reading ends at a line of this many bytes, because the source may be endless.
 const ENDLESS: usize = 256 << 20;
 
-/// How the characters of a file are stored.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Encoding {
-    Utf8,
-    Utf16Le,
-    Utf16Be,
-}
-
-/// Reads lines of text in UTF-8 or UTF-16, with any line ends, without the colours of a terminal.
+/// Reads lines of text in UTF-8, with any line ends, without the colours of a terminal.
 #[derive(Debug)]
 pub(crate) struct Lines<R> {
     source: R,
-    encoding: Encoding,
     bytes: Vec<u8>,
     follows_cr: bool,
 }
 
 impl<R: BufRead> Lines<R> {
-    /// Looks at the first bytes for the encoding.
+    /// Checks that the source is not compressed.
     ///
     /// # Errors
     /// The source cannot be read, or is compressed.
@@ -38,20 +29,13 @@ impl<R: BufRead> Lines<R> {
             let why = format!("it is compressed; unpack it first, with `{with}`");
             Err(io::Error::new(io::ErrorKind::InvalidData, why))
         };
-        let (encoding, mark) = match start {
-            [0x1f, 0x8b, ..] => return compressed("gunzip"),
-            [0x28, 0xb5, 0x2f, 0xfd, ..] => return compressed("unzstd"),
-            [0xfd, b'7', b'z', b'X', ..] => return compressed("unxz"),
-            [b'B', b'Z', b'h', b'1'..=b'9', ..] => return compressed("bunzip2"),
-            [0xff, 0xfe, ..] => (Encoding::Utf16Le, 2),
-            [0xfe, 0xff, ..] => (Encoding::Utf16Be, 2),
-            [0xef, 0xbb, 0xbf, ..] => (Encoding::Utf8, 3),
-            [1..=255, 0, 1..=255, 0, ..] => (Encoding::Utf16Le, 0),
-            [0, 1..=255, 0, 1..=255, ..] => (Encoding::Utf16Be, 0),
-            _ => (Encoding::Utf8, 0),
-        };
-        source.consume(mark);
-        Ok(Lines { source, encoding, bytes: Vec::new(), follows_cr: false })
+        match start {
+            [0x1f, 0x8b, ..] => compressed("gunzip"),
+            [0x28, 0xb5, 0x2f, 0xfd, ..] => compressed("unzstd"),
+            [0xfd, b'7', b'z', b'X', ..] => compressed("unxz"),
+            [b'B', b'Z', b'h', b'1'..=b'9', ..] => compressed("bunzip2"),
+            _ => Ok(Lines { source, bytes: Vec::new(), follows_cr: false }),
+        }
     }
 
     /// Puts the next line into `line`, without its end. Returns `false` at the end of the source.
@@ -64,13 +48,10 @@ impl<R: BufRead> Lines<R> {
         if !self.read_line()? {
             return Ok(false);
         }
-        match self.encoding {
-            Encoding::Utf8 => line.push_str(&match str::from_utf8(&self.bytes) {
-                Ok(text) => text.into(),
-                Err(_) => String::from_utf8_lossy(&self.bytes),
-            }),
-            Encoding::Utf16Le => push_utf16(&self.bytes, u16::from_le_bytes, line),
-            Encoding::Utf16Be => push_utf16(&self.bytes, u16::from_be_bytes, line),
+        // The check alone is much faster than the lossy conversion.
+        match str::from_utf8(&self.bytes) {
+            Ok(text) => line.push_str(text),
+            Err(_) => line.push_str(&String::from_utf8_lossy(&self.bytes)),
         }
         if line.contains('\u{1b}') {
             *line = strip_str(line).to_string();
@@ -81,11 +62,7 @@ impl<R: BufRead> Lines<R> {
     /// Reads up to the next line end: LF, CRLF or CR. Returns `false` if the source has nothing left.
     fn read_line(&mut self) -> io::Result<bool> {
         loop {
-            let (has_read, end) = match self.encoding {
-                Encoding::Utf8 => self.read_bytes()?,
-                Encoding::Utf16Le => self.read_units(u16::from_le_bytes)?,
-                Encoding::Utf16Be => self.read_units(u16::from_be_bytes)?,
-            };
+            let (has_read, end) = self.read_bytes()?;
             let is_rest_of_crlf = self.follows_cr && self.bytes.is_empty() && end == Some(b'\n');
             self.follows_cr = end == Some(b'\r');
             if !is_rest_of_crlf {
@@ -114,24 +91,6 @@ impl<R: BufRead> Lines<R> {
         }
         Err(endless_line())
     }
-
-    fn read_units(&mut self, unit: fn([u8; 2]) -> u16) -> io::Result<(bool, Option<u8>)> {
-        let mut pair = [0; 2];
-        for _ in 0..=ENDLESS / 2 {
-            match self.source.read_exact(&mut pair) {
-                Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => {
-                    return Ok((!self.bytes.is_empty(), None));
-                }
-                result => result?,
-            }
-            match u8::try_from(unit(pair)) {
-                Ok(end @ (b'\n' | b'\r')) => return Ok((true, Some(end))),
-                _ if self.bytes.len() < LONGEST => self.bytes.extend(pair),
-                _ => {}
-            }
-        }
-        Err(endless_line())
-    }
 }
 
 fn endless_line() -> io::Error {
@@ -140,12 +99,6 @@ fn endless_line() -> io::Error {
         ENDLESS >> 20
     );
     io::Error::new(io::ErrorKind::FileTooLarge, why)
-}
-
-fn push_utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16, line: &mut String) {
-    let (pairs, _) = bytes.as_chunks::<2>();
-    let letters = char::decode_utf16(pairs.iter().map(|pair| unit(*pair)));
-    line.extend(letters.map(|letter| letter.unwrap_or(char::REPLACEMENT_CHARACTER)));
 }
 
 #[cfg(test)]
@@ -163,18 +116,10 @@ mod tests {
     }
 
     #[test]
-    fn a_log_is_the_same_however_it_was_saved() {
+    fn any_line_end_counts_and_colours_do_not() {
         let text = "1:M größer\r\n\u{1b}[31mUnd Ċ\u{1b}[0m\rend";
         let expected = ["1:M größer", "Und Ċ", "end"];
-        let utf16 = |mark: &str, unit: fn(u16) -> [u8; 2]| -> Vec<u8> {
-            format!("{mark}{text}").encode_utf16().flat_map(unit).collect()
-        };
         assert_eq!(lines(text.as_bytes()), expected);
-        assert_eq!(lines(format!("\u{feff}{text}").as_bytes()), expected);
-        for mark in ["", "\u{feff}"] {
-            assert_eq!(lines(&utf16(mark, u16::to_le_bytes)), expected);
-            assert_eq!(lines(&utf16(mark, u16::to_be_bytes)), expected);
-        }
     }
 
     #[test]

@@ -159,6 +159,9 @@ fn instead(first: &str) -> String {
     let shown: String = quotable(first).chars().take(60).collect();
     match first {
         "" => "it has only empty lines".to_owned(),
+        _ if first.contains('\0') => "its first line has zero bytes, so it is not UTF-8; if it is UTF-16 without a byte \
+                                      order mark, convert it with `iconv -f UTF-16LE -t UTF-8`, or with UTF-16BE"
+            .to_owned(),
         _ if first.starts_with('{') => format!("it looks like JSON: {shown}"),
         _ if first.contains('@') && (first.contains("master") || first.contains("slave")) => {
             "this is CLUSTER NODES, which `rcsim doctor` and `rcsim import nodes` read".to_owned()
