@@ -171,6 +171,7 @@ const HOUSE: &[Arrows] = &[
             "httparse",
             "indicatif",
             "mimalloc",
+            "quick-xml",
             "rustix",
             "rustyline",
             "serde_json",

@@ -3,10 +3,12 @@
 use rcsim_explore::signature::signature_title;
 use rcsim_explore::{SweepDefinition, Swept, json};
 use rcsim_protocol::phrases::counted;
-use rcsim_report::checks::{Check, CheckSummary, FailedCheck, annotations, junit};
+use rcsim_report::checks::{Check, CheckSummary, FailedCheck, annotations};
 use rcsim_report::escape::in_line;
 use rcsim_scenario::{Diagnostics, Severity};
 use serde_json::Value;
+
+use super::junit::junit;
 
 /// All checks in one of the two formats.
 pub(crate) fn written(is_junit: bool, suite: &str, checks: &[Check]) -> String {

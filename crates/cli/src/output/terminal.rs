@@ -23,7 +23,7 @@ use anstyle::{AnsiColor, Effects};
 use rcsim_report::escape::{in_line, in_lines};
 use rcsim_report::secrets::outgoing;
 use rcsim_report::{Interest, Paint, Style, screen};
-use rcsim_scenario::{Colour, Diagnostics, Scenario};
+use rcsim_scenario::{Colour, Diagnostics};
 
 use crate::exit::CommandError;
 use crate::input::arguments::{Arguments, ColorMode};

@@ -1,12 +1,6 @@
-//! Results as services for continuous integration show them: files of JUnit, and annotations of GitHub.
-
-use std::collections::BTreeSet;
-use std::fmt::Write;
-
-use rcsim_protocol::Gather;
+//! Results as services for continuous integration show them: checks, and their GitHub annotations.
 
 use crate::escape::in_lines;
-use crate::markup::text;
 
 /// What a [`Check`] takes from the report of a run or a search.
 #[derive(Clone, Debug)]
@@ -53,67 +47,6 @@ pub struct FailedCheck {
     pub message: String,
     /// All that is known, in several lines.
     pub details: String,
-}
-
-/// A file of JUnit with one suite. It has only the attributes that Jenkins' xUnit plugin allows, which is the strictest
-/// of its readers.
-pub fn junit(suite: &str, checks: &[Check]) -> String {
-    let failures = checks.iter().filter(|check| check.failure.is_some()).count();
-    let suite = text(suite);
-    let counts = format!("tests=\"{}\" failures=\"{failures}\" errors=\"0\"", checks.len());
-    let mut file = format!(
-        "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites {counts}>\n  \
-         <testsuite name=\"{suite}\" {counts}{}>\n",
-        further_attributes(checks)
-    );
-    let servers: BTreeSet<&String> = checks.iter().flat_map(|check| &check.servers).gather();
-    if !servers.is_empty() {
-        let property =
-            |server: &String| format!("      <property name=\"server\" value=\"{}\"/>\n", text(server));
-        let properties: String = servers.into_iter().map(property).collect();
-        let _ = write!(file, "    <properties>\n{properties}    </properties>\n");
-    }
-    for check in checks {
-        let _ = write!(file, "    <testcase classname=\"{suite}\" name=\"{}\"", text(&check.name));
-        let Some(FailedCheck { kind, message, details }) = &check.failure else {
-            match (&check.skipped, check.output.as_ref().or(check.warning.as_ref())) {
-                (Some(why), _) => {
-                    _ = write!(file, ">\n      <skipped message=\"{}\"/>\n    </testcase>\n", text(why))
-                }
-                (None, Some(output)) => {
-                    let lines = output.lines().map(text).collect::<Vec<_>>().join("\n");
-                    _ = write!(file, ">\n      <system-out>{lines}</system-out>\n    </testcase>\n")
-                }
-                (None, None) => file.push_str("/>\n"),
-            }
-            continue;
-        };
-        let details: Vec<String> = details.lines().map(text).collect();
-        let _ = write!(
-            file,
-            ">\n      <failure type=\"{}\" message=\"{}\">{}</failure>\n    </testcase>\n",
-            text(kind),
-            text(message),
-            details.join("\n")
-        );
-    }
-    file.push_str("  </testsuite>\n</testsuites>\n");
-    file
-}
-
-/// The number of skipped checks, and the file that the checks are about, unless there are several.
-fn further_attributes(checks: &[Check]) -> String {
-    let mut attributes = String::new();
-    if let skipped @ 1.. = checks.iter().filter(|check| check.skipped.is_some()).count() {
-        let _ = write!(attributes, " skipped=\"{skipped}\"");
-    }
-    let mut paths = checks.iter().filter_map(|check| check.file.as_ref());
-    if let Some(path) = paths.next()
-        && paths.all(|other| other == path)
-    {
-        let _ = write!(attributes, " file=\"{}\"", text(path));
-    }
-    attributes
 }
 
 /// A GitHub workflow command for each failure, warning and skipped check, which GitHub shows beside the file.
@@ -170,41 +103,8 @@ mod tests {
     }
 
     #[test]
-    fn a_file_of_junit_has_every_check_and_no_character_that_xml_forbids() {
-        assert_eq!(
-            junit("a \"suite\"", &checks()),
-            r#"<?xml version="1.0" encoding="UTF-8"?>
-<testsuites tests="2" failures="1" errors="0">
-  <testsuite name="a &quot;suite&quot;" tests="2" failures="1" errors="0" file="a,b.json">
-    <testcase classname="a &quot;suite&quot;" name="seed 1"/>
-    <testcase classname="a &quot;suite&quot;" name="seed 2">
-      <failure type="violated" message="n1 &lt;lost&gt; 5 %">first &amp; last
-\u001b[2J\uffff</failure>
-    </testcase>
-  </testsuite>
-</testsuites>
-"#
-        );
-    }
-
-    #[test]
-    fn a_file_of_junit_names_each_server_binary_once() {
-        let check = Check { servers: vec!["Valkey <9>".to_owned()], ..Check::default() };
-        let file = junit("x", &[check.clone(), check]);
-        assert_eq!(
-            file.matches(r#"<property name="server" value="Valkey &lt;9&gt;"/>"#).count(),
-            1,
-            "{file}"
-        );
-    }
-
-    #[test]
     fn what_was_not_judged_is_skipped() {
         let check = [Check { name: "L1".into(), skipped: Some("a < b".into()), ..Check::default() }];
-        let file = junit("x", &check);
-        assert!(file.contains(r#"name="x" tests="1" failures="0" errors="0" skipped="1">"#), "{file}");
-        assert!(file.contains(r#"<testsuites tests="1" failures="0" errors="0">"#), "{file}");
-        assert!(file.contains(r#"<skipped message="a &lt; b"/>"#), "{file}");
         assert_eq!(annotations(&check), "::notice title=not judged%3A L1::a < b\n");
     }
 

@@ -32,7 +32,7 @@
 //! | [`attributions`] | the events behind known weaknesses and exemptions |
 //! | [`paint`] | styles for text, so that the caller decides about colours |
 //! | [`json`] | the JSON object of `--format json` |
-//! | [`checks`] | results for continuous integration: JUnit, annotations of GitHub |
+//! | [`checks`] | results for continuous integration, and their GitHub annotations |
 //! | [`ndjson`] | one JSON object per record, then the summary |
 //! | `history` | linearizability of the client histories |
 //! | `failovers` | the outcome and the steps of each failover |

@@ -11,7 +11,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use rcsim_engine::Streams;
 use rcsim_observe::{FindingKind, Verdict};
 use rcsim_protocol::{Rule, RuleSet};
-use rcsim_report::checks::{annotations, junit};
+use rcsim_report::checks::annotations;
 use rcsim_report::{Interest, Plain};
 use rcsim_runner::{Servers, Transcript};
 
@@ -227,7 +227,7 @@ fn an_annotation_names_the_invariant_and_a_junit_test_keeps_its_signature() {
         annotations(&checks)
             .starts_with("::error title=regression%3A S14 (\"replication prefix\" was violated)::")
     );
-    assert!(junit("x", &checks).contains(r#" name="S14: N has #""#));
+    assert!(checks.iter().any(|check| check.name == "S14: N has #"));
 }
 
 /// Invented results, but the pair of this seed is aborted, as one that hangs until the time is up.

@@ -59,10 +59,10 @@ fn a_patch_that_does_not_fit_the_build_is_refused() {
 
 #[test]
 fn lines_that_never_ran_are_warnings_in_continuous_integration() {
-    use rcsim_report::checks::{annotations, junit};
+    use rcsim_report::checks::annotations;
     let checks = after(&[1, 2, 7]).checks(5);
     assert!(annotations(&checks).contains("::warning file=src/f.c,line=3,"));
-    let file = junit("sweep", &checks);
-    assert!(file.contains("never ran: 2 of 3") && file.contains(r#"failures="0""#), "{file}");
+    assert!(format!("{checks:?}").contains("never ran: 2 of 3"), "{checks:?}");
+    assert!(checks.iter().all(|check| check.failure.is_none()), "{checks:?}");
     assert_eq!(annotations(&after(&[2, 3, 5]).checks(5)), "");
 }
