@@ -29,7 +29,7 @@ project=$(mktemp -d)
 trap 'rm -rf "$project"' EXIT
 cp -r packages/npm/tests packages/npm/user-project/package{,-lock}.json "$project"
 cp tests/compatibility/npm-package*.test.mts "$project/tests"
-cp -r crates/tools/client-suite/adapters crates/tools/app-test/src/suite/reporter.cjs "$project"
+cp -r crates/client-suite/adapters crates/tools/app-test/src/suite/reporter.cjs "$project"
 cd "$project"
 npm ci
 npm install --no-save "$packed"/rcsim-*.tgz

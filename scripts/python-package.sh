@@ -41,8 +41,8 @@ mypy ../../scripts/{client-suites,redis-suite} \
   ../../scripts/{build_site,bugs-of-binaries,reader_cost,publish-crates,planted-bugs,measure-bulk,measure-link-memory,measure-programs,measure-search}.py
 mypy ../../scripts/doctor-incidents
 mypy ../../crates/tools/app-test/src/suite/reporter.py
-mypy ../../crates/tools/client-suite/tests/reference
-mypy ../../crates/tools/client-suite/adapters
+mypy ../../crates/client-suite/tests/reference
+mypy ../../crates/client-suite/adapters
 
 rm -f "$root"/target/wheels/rcsim-*
 # It repeats cargo's advice on publishing for each crate.

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the client suite with redis-py and ioredis. Any failure that their files in crates/tools/client-suite/tests/expected do
+# Runs the client suite with redis-py and ioredis. Any failure that their files in crates/client-suite/tests/expected do
 # not list fails this script. Further words go to `rcsim test-client`.
 #
 # RCSIM names the binary (default: that of `cargo build --release`).
@@ -7,7 +7,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 rcsim=${RCSIM:-$PWD/target/release/rcsim}
-expected=$PWD/crates/tools/client-suite/tests/expected
+expected=$PWD/crates/client-suite/tests/expected
 place=$(mktemp -d)
 trap 'rm -rf "$place"' EXIT
 cd "$place"

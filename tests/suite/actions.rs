@@ -1,5 +1,6 @@
 //! Sessions and later actions, and the keys that belong to an entry beside its action.
 
+use rcsim::internal::Internals;
 use rcsim_observe::{Summary, Verdict};
 use rcsim_runner::Options;
 use rcsim_scenario::{ActionKind, Origin, Plan, Scenario, Session, Span};

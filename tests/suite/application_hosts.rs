@@ -1,7 +1,7 @@
 //! The hosts of applications: their byte streams, their faults, and their part of the summary.
 
+use rcsim::internal::{ApplicationHost, HostEvent, Internals, StreamError, StreamId};
 use rcsim::prelude::*;
-use rcsim::{ApplicationHost, HostEvent, StreamError, StreamId};
 use rcsim_report::{Interest, Plain, RunInfo};
 
 const SECOND: Span = Span::from_secs(1);
@@ -28,19 +28,19 @@ impl Bench {
 
     fn of(mut cluster: Simulation) -> Bench {
         let host = cluster.add_host("app").unwrap();
-        let stream = cluster.host_connect(host, "n1", 6379);
+        let stream = cluster.with_hosts(|hosts| hosts.connect(host, "n1", 6379));
         let mut bench = Bench { cluster, host, stream };
         assert!(matches!(bench.events(Span::from_millis(10))[..], [HostEvent::Connected { .. }]));
         bench
     }
 
     fn write(&mut self, text: &str) {
-        self.cluster.host_write(self.host, self.stream, text.as_bytes());
+        self.cluster.with_hosts(|hosts| hosts.write(self.host, self.stream, text.as_bytes()));
     }
 
     fn events(&mut self, time: Span) -> Vec<HostEvent> {
         self.cluster.run_for(time);
-        self.cluster.take_host_events().into_iter().map(|(_, event)| event).collect()
+        self.cluster.with_hosts(|hosts| hosts.take_events()).into_iter().map(|(_, event)| event).collect()
     }
 
     /// The bytes that arrive soon after a write, and `<end>` for the end of the stream.
@@ -80,7 +80,7 @@ impl Bench {
         assert_eq!(self.waits(), ["the reply to BLPOP from n1"]);
         self.events(SECOND);
         self.write("PING\r\n");
-        self.cluster.host_shut_down(self.host, self.stream);
+        self.cluster.with_hosts(|hosts| hosts.shut_down_writing(self.host, self.stream));
         assert_eq!(self.ask("ECHO late\r\n"), "+PONG\r\n<end>");
         assert_eq!((self.waits(), self.cluster.summary().client_failures), (vec![], vec![]));
     }
@@ -115,8 +115,8 @@ fn refusal_reset_and_timeout_differ() {
     let mut bench =
         Bench::new(r#"{ "at": "1s", "network": { "between": ["app", "n1"], "reset": true }, "for": "1s" }"#);
     bench.cluster.crash("n5").unwrap();
-    let [unknown, refused, silent] =
-        ["db", "n5", "10.9.9.9"].map(|to| bench.cluster.host_connect(bench.host, to, 6379));
+    let [unknown, refused, silent] = ["db", "n5", "10.9.9.9"]
+        .map(|to| bench.cluster.with_hosts(|hosts| hosts.connect(bench.host, to, 6379)));
     let expected = [
         (unknown, StreamError::UnknownHost),
         (refused, StreamError::Refused),
@@ -147,7 +147,7 @@ fn the_owner_learns_of_each_fault_of_its_process() {
     );
     assert_eq!(bench.ask("PING\r\n"), "", "the connection has died with the process");
     assert!(bench.has_met_fault() && bench.cluster.faults().iter().all(FaultLedger::fired));
-    bench.cluster.host_exit(bench.host);
+    bench.cluster.with_hosts(|hosts| hosts.exit(bench.host));
     bench.cluster.restart("app").unwrap();
     assert_eq!(bench.events(SECOND), []);
 }
@@ -155,7 +155,7 @@ fn the_owner_learns_of_each_fault_of_its_process() {
 #[test]
 fn only_acknowledged_writes_are_lost_and_the_report_has_their_cause() {
     let mut bench = Bench::new("");
-    bench.cluster.host_note(bench.host, "hello");
+    bench.cluster.with_hosts(|hosts| hosts.add_note(bench.host, "hello"));
     let run = bench.lose_writes();
     let losses = Vec::from_iter(run.losses.iter().map(|it| (&*it.key, it.replicas, it.cause.word())));
     assert_eq!(losses, [("{b}waited", Some(0), "isolated-master"), ("{b}set", None, "isolated-master")]);
@@ -206,7 +206,7 @@ fn a_request_to_an_isolated_master_meets_the_fault_although_it_is_served() {
 /// A node drops a client that leaves more unread than the kernels and its output buffer take.
 fn check_slow_reader(mut bench: Bench) {
     bench.ask("CONFIG SET client-output-buffer-limit 'normal 2mb 0 0'\r\nSETRANGE b 499999 x\r\n");
-    bench.cluster.host_limit_buffers(bench.host, bench.stream);
+    bench.cluster.with_hosts(|hosts| hosts.limit_buffers(bench.host, bench.stream));
     // Valkey 9 does not count the reply to a GET of such a long string (CM-40).
     let replies = Vec::from_iter((0..20).map(|_| bench.ask("GETRANGE b 0 -1\r\n")));
     assert!(replies.iter().any(|reply| reply.ends_with("<end>")));
@@ -229,7 +229,7 @@ fn scan(version: &str, fill: &str, command: &str, changes_node: bool) -> Vec<Str
     let mut names = Vec::new();
     for call in 0..99 {
         if call == 4 && changes_node {
-            bench.stream = bench.cluster.host_connect(bench.host, "n4", 6379);
+            bench.stream = bench.cluster.with_hosts(|hosts| hosts.connect(bench.host, "n4", 6379));
             bench.write("READONLY\r\n");
             bench.events(Span::from_millis(10));
         }

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::process::Command;
 
+use cargo_metadata::camino::Utf8Path;
 use cargo_metadata::{DependencyKind, Metadata, MetadataCommand, Package};
 
 use crate::repository::{files, read, root};
@@ -84,7 +85,7 @@ const HOUSE: &[Arrows] = &[
         &["litemap", "petgraph", "sha1_smol"],
     ),
     arrows("check", &["protocol", "observe"], &["fixedbitset", "indexmap", "litemap", "petgraph"]),
-    arrows("report", &["protocol", "observe"], &["litemap", "serde_json", "textwrap"]),
+    arrows("report", &["protocol", "observe"], &["litemap", "memchr", "serde_json", "textwrap"]),
     arrows("explain", &["protocol", "observe", "report"], &["litemap", "petgraph", "serde_json"]),
     arrows("runner", &["engine", "protocol", "observe", "world", "check", "scenario"], &["litemap"]),
     arrows("app-test", &["protocol", "observe", "node", "scenario", "report"], &["serde_json"]),
@@ -101,7 +102,7 @@ const HOUSE: &[Arrows] = &[
         "rcsim",
         &[
             "protocol", "observe", "client", "scenario", "world", "check", "report", "runner", "processes",
-            "explore", "shell",
+            "explore",
         ],
         &["proptest", "serde_json", "thiserror"],
     ),
@@ -112,7 +113,7 @@ const HOUSE: &[Arrows] = &[
     ),
     arrows(
         "doctor",
-        &["protocol", "observe", "scenario", "report", "rcsim"],
+        &["protocol", "observe", "client", "scenario", "report", "runner"],
         &["anstream", "litemap", "petgraph", "serde_json", "textwrap", "thiserror"],
     ),
     arrows(
@@ -320,6 +321,40 @@ fn arrows_point_down_only() {
             assert!(below, "{} uses {used}, which does not stand below it", row.name);
         }
     }
+}
+
+/// The folders of `crates/` that make up each layer, from the bottom to the top.
+const LAYERS: [&[&str]; 5] =
+    [&["sim"], &["real"], &["tools"], &["rcsim", "tokio", "gateway"], &["client-suite", "cli", "xtask"]];
+
+#[test]
+fn no_crate_uses_one_of_a_higher_folder() {
+    let metadata = metadata();
+    let crates = metadata.workspace_root.join("crates");
+    let layer = |path: &Utf8Path| {
+        let layer =
+            LAYERS.iter().position(|folders| folders.iter().any(|it| path.starts_with(crates.join(it))));
+        layer.unwrap_or_else(|| panic!("{path} is in no layer"))
+    };
+    for package in metadata.packages.iter().filter(|package| package.name.as_str() != "rcsim-tests") {
+        for dependency in package.dependencies.iter().filter(|it| it.kind != DependencyKind::Development) {
+            let points_down =
+                dependency.path.as_ref().is_none_or(|path| layer(path) <= layer(&package.manifest_path));
+            assert!(points_down, "{} uses {}, which is in a higher layer", package.name, dependency.name);
+        }
+    }
+}
+
+/// What is hidden or deprecated is there for somebody other than today's users.
+#[test]
+fn few_items_are_hidden_and_none_is_deprecated() {
+    let sources = Vec::from_iter(files("crates", ".rs").iter().map(|path| read(path)));
+    let count = |attribute: &str| sources.iter().map(|text| text.matches(attribute).count()).sum::<usize>();
+    assert!(
+        count("#[doc(hidden)]") <= 5,
+        "other crates reach the library's inside through `rcsim::internal`"
+    );
+    assert_eq!(count("#[deprecated"), 0);
 }
 
 #[test]

@@ -83,7 +83,9 @@ impl NodeActivity {
             let mut buffer = [b' '; 2 * MAX_WORD + 1];
             let words = command.words().take(1 + usize::from(has_subcommand(command)));
             let name = join_in_upper_case(words, &mut buffer).unwrap_or(OTHER);
-            count(&mut self.commands, name, run.len() as u64, &|| rcsim::keys_of(command).is_some());
+            count(&mut self.commands, name, run.len() as u64, &|| {
+                rcsim::internal::keys_of(command).is_some()
+            });
         }
     }
 

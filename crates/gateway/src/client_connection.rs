@@ -10,7 +10,8 @@ use std::time::Duration;
 
 use mio::net::TcpStream;
 use mio::{Interest, Registry, Token};
-use rcsim::{ConnectionStatus, Received};
+use rcsim::Received;
+use rcsim::internal::ConnectionStatus;
 use rcsim_protocol::conversation::{Conversation, Paired};
 use rcsim_protocol::resp::CommandDecoder;
 use rcsim_protocol::{Command, Reply, RespVersion};

@@ -5,6 +5,7 @@
 
 use std::fmt;
 
+use rcsim::internal::Internals;
 use rcsim_observe::{ActionKind, EventKind, LoggedRequest, RequestNotice};
 use rcsim_report::Symbol;
 use rcsim_scenario::RequestMoment;
@@ -92,7 +93,7 @@ impl Gateway {
             }
         }
         for (entry, later) in entries {
-            let index = self.simulation.plan().len();
+            let index = self.simulation.world().plan().len();
             let counted_from = self.timed_orders.counted_from();
             let only_loses_reply = entry.get(LOSE_REPLY).is_some();
             let added = self.add_entry(OrderedEntry::of(entry));
@@ -100,7 +101,7 @@ impl Gateway {
             self.timed_orders.count_from(counted_from);
             added?;
             if !only_loses_reply {
-                self.awaited_commands.entries.push((self.simulation.plan()[index].id.clone(), later));
+                self.awaited_commands.entries.push((self.simulation.world().plan()[index].id.clone(), later));
             }
         }
         self.note_events_before_command();
@@ -143,7 +144,7 @@ impl Gateway {
 
     /// Adds the lost replies and the repeated commands to the story.
     pub(crate) fn tell_of_requests(&mut self) {
-        for notice in self.simulation.take_request_notices(self.external_client) {
+        for notice in self.simulation.with_client(self.external_client, |clients| clients.take_notices()) {
             let (symbol, what, why) = match notice {
                 RequestNotice::ReplyLost(request) => {
                     self.client_log.note_lost_reply(request.connection);

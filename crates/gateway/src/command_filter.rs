@@ -1,6 +1,6 @@
 //! The commands that get an injected reply: `"when": { "command": "INCR", "key": "visits", "nth": 2 }`.
 
-use rcsim::keys_of;
+use rcsim::internal::keys_of;
 use rcsim_protocol::Command;
 use serde_json::{Value, json};
 

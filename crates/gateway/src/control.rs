@@ -2,6 +2,7 @@
 
 use std::net::SocketAddr;
 
+use rcsim::internal::Internals;
 use rcsim_observe::summary::NodeSummary;
 use rcsim_observe::{ActionSubject, NodeStatus, Place, Process, WorldView};
 use rcsim_protocol::served::Served;
@@ -250,9 +251,9 @@ impl Gateway {
             );
         }
         for action in addition.iter().map(|entry| &entry.action) {
-            self.simulation.check_real_servers_of(action)?;
+            self.simulation.world().check_real_servers_of(action)?;
             let mut removed =
-                self.places().filter(|it| self.simulation.is_removed(*it)).map(|it| self.name_of(it));
+                self.places().filter(|it| self.simulation.world().is_removed(*it)).map(|it| self.name_of(it));
             if let Some(name) = removed.find(|name| action.targets().iter().any(|it| names_host(it, name))) {
                 return Err(format!("{name} has been removed"));
             }
@@ -281,7 +282,7 @@ impl Gateway {
         let first_reading = self.read_entry(&entry, Defaults::default())?;
         let first = &first_reading[0];
         let word = if entry.is_rollout() { "rollout" } else { first.action.kind().word() };
-        let id = Some(self.simulation.next_entry_id(word));
+        let id = Some(self.simulation.world_mut().next_entry_id(word));
         // Its only effect may be on connects, which the operating system handles unseen.
         let names_clients = first.action.targets().iter().any(|target| names_host(target, CLIENTS_NAME));
         // The simulation does not see the faults that a heal ends at the gateway either.
@@ -308,13 +309,13 @@ impl Gateway {
         self.offer_ports()?;
         let before = self.processes();
         self.timed_orders.note_fault(&self.simulation);
-        self.simulation.add_entries(addition)?;
+        self.simulation.judged_run().act(|world, schedule| world.add_entries(addition, schedule))?;
         match first.action {
             Action::Heal if acts_now => self.heal_connections(),
             Action::Heal => self.connection_faults.await_heal(id.clone()),
             _ => {}
         }
-        let warnings = self.simulation.take_real_server_warnings();
+        let warnings = self.simulation.with_real_servers(|servers| servers.take_warnings());
         Ok(match exit {
             Some(status) => Started::until_end_of(id, status.into()),
             None if !warnings.is_empty() => Started::with_remark(warnings.join("; ")),
@@ -381,15 +382,22 @@ impl Gateway {
         let nodes = places.iter().map(|place| {
             let mut node = describe(&summaries[place.index()], self.real_address(*place));
             if self.ports.are_mapped() {
-                node["announced"] =
-                    self.ports.announcement().endpoint(self.simulation.address_of(*place).port()).into();
+                node["announced"] = self
+                    .ports
+                    .announcement()
+                    .endpoint(self.simulation.world().address_of(*place).port())
+                    .into();
             }
             node
         });
         let mut description = json!({ "nodes": nodes.collect::<Value>(), "order_port": self.order_port() });
         if self.real_servers.is_some() {
-            let servers =
-                self.simulation.real_server_summaries().into_iter().zip(self.simulation.real_servers());
+            let servers = self
+                .simulation
+                .world()
+                .real_server_summaries()
+                .into_iter()
+                .zip(self.simulation.world().real_servers());
             description["real_servers"] =
                 servers.map(|(node, server)| describe(&node, server.address)).collect();
         }

@@ -50,6 +50,15 @@ pub enum GatewayError {
     /// Real servers cannot take part, because virtual time does not pass as theirs.
     #[error("real servers run in real time, so opening the cluster bus requires --speed 1")]
     NotRealTime,
+    /// Real servers cannot take part, because the scenario's `data` is only counted.
+    #[error("real servers cannot replicate counted `data`; remove that key, or leave the cluster bus closed")]
+    CountedData,
+    /// The nodes cannot announce the ports that were asked for.
+    #[error("{0}")]
+    Announcement(String),
+    /// The cluster did not start, for example because of a server binary.
+    #[error("{0}")]
+    Start(String),
     /// The operating system cannot poll the sockets.
     #[error("cannot poll the sockets: {0}")]
     Poll(#[source] io::Error),
@@ -63,7 +72,6 @@ fn port_remedy(port: u16, why: &io::Error) -> &'static str {
         io::ErrorKind::AddrInUse => {
             "stop the program that has it, choose another first port, or take any free ports with port 0 (`--port 0`)"
         }
-        io::ErrorKind::Unsupported if why.raw_os_error().is_none() => "change the scenario",
         _ if crate::descriptors::is_shortage(why) => "raise `ulimit -n`",
         _ => "choose another first port or address",
     }

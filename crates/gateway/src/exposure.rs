@@ -1,7 +1,7 @@
 //! Whether real clients have met a fault. The simulation decides that as for any application, and this adds what it
 //! cannot see: faults of the real sockets, and the consequences of failed connects, which the operating system hides.
 
-use rcsim::ConnectOutcome;
+use rcsim::internal::{ConnectOutcome, Internals};
 use rcsim_observe::{ActionKind, Place, Process, WorldView};
 
 use crate::{Gateway, Warning};
@@ -86,7 +86,7 @@ impl Gateway {
         last_command_ns.is_some()
             && first_ns.is_some()
             && last_disturbance_ns <= first_ns
-            && self.simulation.troubled_ns(self.external_client) < first_ns
+            && self.simulation.with_client(self.external_client, |clients| clients.troubled_ns()) < first_ns
             && self.lost_writes().is_ok_and(|lost| lost.is_empty())
     }
 }

@@ -4,7 +4,8 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use mio::{Events, Poll, Token};
-use rcsim::{ConnectOutcome, ExternalClient, Received, Simulation};
+use rcsim::internal::{ConnectOutcome, Internals};
+use rcsim::{ExternalClient, Received, Simulation};
 use rcsim_observe::{Process, Record, WorldView};
 use rcsim_protocol::Command;
 use rcsim_scenario::{Scenario, Span};
@@ -186,15 +187,18 @@ impl Gateway {
     pub fn turn_within(&mut self, longest: Duration) -> Result<(), GatewayError> {
         self.poll_sockets(longest)?;
         if let Some(unix_ms) = self.pace.key_clock_ms() {
-            self.simulation.set_key_clock(unix_ms);
+            self.simulation.world_mut().set_key_clock(unix_ms);
         }
         self.clients.activate_watched();
         if let Some(memory) = &mut self.memory {
             // A client that does not read must not take all the room from the others.
             let replies =
                 (memory.buffers - self.clients.unsent_bytes().cast_signed()).max(memory.buffers / 16);
-            self.simulation.limit_memory(self.external_client, memory.data, memory.growth(), replies);
-            self.simulation.limit_scripts(self.external_client, 2 * memory.buffers);
+            self.simulation.with_client(self.external_client, |clients| {
+                clients.limit_memory(memory.data, memory.growth(), replies)
+            });
+            self.simulation
+                .with_client(self.external_client, |clients| clients.limit_scripts(2 * memory.buffers));
         }
         self.catch_up();
         self.accept_clients()?;
@@ -222,7 +226,9 @@ impl Gateway {
         // A client that never reads is closed, as at an output buffer limit, before it fills the machine.
         let most =
             self.memory.as_ref().map_or(u64::MAX, |memory| memory.most_unread(self.clients.unsent_bytes()));
-        let overflows = |it, bytes| simulation.note_unsent_to_client(client, it, bytes) || bytes > most;
+        let overflows = |it, bytes| {
+            simulation.with_client(client, |clients| clients.set_unread_bytes(it, bytes)) || bytes > most
+        };
         for connection in self.clients.flush(overflows) {
             self.close_simulated_connection(connection);
         }
@@ -277,7 +283,7 @@ impl Gateway {
         self.clients.finish_half_closed(&|connection| {
             let place = log.place_of(connection);
             simulation.look().process(place) == Process::Paused
-                || simulation.connect_outcome(client, place) == ConnectOutcome::Unanswered
+                || simulation.world().connect_outcome(client, place) == ConnectOutcome::Unanswered
         });
     }
 
@@ -286,7 +292,8 @@ impl Gateway {
         let largest_command = self.memory.as_ref().map_or(u64::MAX, MemoryLimits::largest_command);
         let read = self.clients.change(token, |client| {
             if let Some(connection) = client.connection {
-                client.set_status(self.simulation.connection_status(self.external_client, connection));
+                client
+                    .set_status(self.simulation.world().connection_status(self.external_client, connection));
             }
             let before = client.input_footprint().max(self.buffer.len());
             (client.read(&mut self.buffer, largest_command), client.input_footprint() > before)
@@ -307,7 +314,9 @@ impl Gateway {
                 ClientRequest::EndInput => {
                     if let Some(connection) = connection {
                         self.client_log.note_left(connection);
-                        self.simulation.end_input(self.external_client, connection);
+                        self.simulation.with_client(self.external_client, |clients| {
+                            clients.shut_down_writing(connection)
+                        });
                         self.order_queue.note_unconfirmed_input(self.simulation.now());
                     }
                 }
@@ -377,7 +386,9 @@ impl Gateway {
         for command in commands {
             self.simulation.send(self.external_client, connection, command);
         }
-        match self.simulation.accept_replica(self.external_client, connection, address, unread) {
+        match self.simulation.judged_run().act(|world, schedule| {
+            world.accept_replica(self.external_client, connection, address, unread, schedule)
+        }) {
             Some(connection) => servers.add_replica(socket, unsent, connection, self.poll.registry()),
             None => Ok(()),
         }
@@ -495,7 +506,7 @@ impl Gateway {
     fn correct_clocks(&mut self) {
         if self.real_servers.is_some() {
             let by_ns = self.pace.clock_correction_ns(self.simulation.now().as_nanos());
-            self.simulation.advance_clocks(Span::from_nanos(by_ns));
+            self.simulation.with_real_servers(|servers| servers.advance_node_clocks(by_ns));
         }
     }
 
@@ -549,7 +560,7 @@ impl Gateway {
     }
 
     fn deliver_replication_bytes(&mut self) {
-        for (connection, bytes) in self.simulation.take_replication_bytes() {
+        for (connection, bytes) in self.simulation.world_mut().take_replication_bytes() {
             if let Some(token) = self.clients.token_of(connection) {
                 self.clients.change(token, |client| client.feed(bytes));
             }

@@ -1,8 +1,8 @@
 //! Puts real sockets in front of a simulated cluster, so that Redis clients in any language can connect to it.
 //!
 //! ```no_run
+//! use rcsim::prelude::*;
 //! use rcsim_gateway::{Gateway, Pace};
-//! use rcsim_scenario::Scenario;
 //!
 //! let mut gateway = Gateway::open(&Scenario::named("for my client"), 1, 7000, Pace::times(1))?;
 //! loop {
@@ -88,6 +88,7 @@ pub use background::{BackgroundGateway, default_cluster};
 pub use error::{GatewayError, OrderError};
 pub use gateway::Gateway;
 pub use lost_writes::LostWrite;
+pub use origin::{OpenOptions, Starter};
 pub use pace::Pace;
 pub use situation::{Needs, Seeds, Service, Situation, Step, Symptom};
 pub use warning::Warning;

@@ -2,7 +2,7 @@
 
 use std::net::{IpAddr, SocketAddr};
 
-use rcsim::ConnectOutcome;
+use rcsim::internal::{ConnectOutcome, Internals};
 use rcsim_observe::{Place, Process, WorldView};
 
 use crate::control::{Answer, Started};
@@ -43,7 +43,7 @@ impl Gateway {
     }
 
     pub(crate) fn real_address(&self, place: Place) -> SocketAddr {
-        self.ports.real_address(self.simulation.address_of(place).port())
+        self.ports.real_address(self.simulation.world().address_of(place).port())
     }
 
     pub(crate) fn name_of(&self, place: Place) -> &str {
@@ -57,19 +57,19 @@ impl Gateway {
 
     /// The nodes that have not been removed.
     pub(crate) fn members(&self) -> impl Iterator<Item = Place> {
-        self.places().filter(|place| !self.simulation.is_removed(*place))
+        self.places().filter(|place| !self.simulation.world().is_removed(*place))
     }
 
     /// Whether a node runs, and is not one that has yet to join a cluster.
     pub(crate) fn runs_in_cluster(&self, place: Place) -> bool {
         let world = self.simulation.look();
         world.process(place) == Process::Running
-            && !self.simulation.is_removed(place)
+            && !self.simulation.world().is_removed(place)
             && world.node(place).is_some_and(|node| node.table().len() > 1 || node.assigned_slots() > 0)
     }
 
     pub(crate) fn connect_outcome(&self, place: Place) -> ConnectOutcome {
-        self.simulation.connect_outcome(self.external_client, place)
+        self.simulation.world().connect_outcome(self.external_client, place)
     }
 
     /// The order `seed`: opens the seed port unless it is open, and points it to a node or without one to any.
@@ -122,7 +122,7 @@ impl Gateway {
 
     /// Makes each port accept, refuse or ignore connections, as the machine of its node would now.
     pub(crate) fn update_ports(&mut self) {
-        let state = |place| (self.simulation.address_of(place).port(), self.connect_outcome(place));
+        let state = |place| (self.simulation.world().address_of(place).port(), self.connect_outcome(place));
         let nodes: Vec<(u16, ConnectOutcome)> = self.places().map(state).collect();
         let seed = self.seed_node().map_or(ConnectOutcome::Refused, |place| nodes[place.index()].1);
         self.ports.follow(&nodes, seed, self.poll.registry());
@@ -133,10 +133,10 @@ impl Gateway {
 
     /// Makes sure that every node could move to a new port now, if any entry so far asks for that.
     pub(crate) fn offer_ports(&mut self) -> Result<(), String> {
-        while self.moves_nodes && self.simulation.offered_port_count() < self.members().count() {
+        while self.moves_nodes && self.simulation.world().offered_port_count() < self.members().count() {
             let opened = self.ports.open_further(Destination::Node(None), self.poll.registry());
             self.moves_nodes = opened.is_ok();
-            self.simulation.offer_port(opened?);
+            self.simulation.world_mut().offer_port(opened?);
         }
         Ok(())
     }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use rcsim::internal::Internals;
 use rcsim_observe::LossCause;
 use rcsim_protocol::phrases::with_commas;
 use rcsim_report::{StoryLine, Symbol};
@@ -55,7 +56,7 @@ impl Gateway {
 
     /// The lost writes that are known, and why there may be more.
     fn known_lost_writes(&mut self) -> (Vec<LostWrite>, Option<String>) {
-        let (missing, forgotten_until) = self.simulation.missing_real_writes();
+        let (missing, forgotten_until_ns) = self.simulation.judged_run().missing_real_writes();
         let names = self.simulation.names();
         let acknowledged =
             missing.into_iter().filter(|it| it.earlier_replies < self.client_log.reply_count(it.connection));
@@ -71,8 +72,8 @@ impl Gateway {
             why: write.cause.sentence().to_owned(),
             remedies: write.remedies.into_iter().map(str::to_owned).collect(),
         });
-        let obstacle = match forgotten_until {
-            _ if !self.simulation.real_servers().is_empty() => Some(
+        let obstacle = match forgotten_until_ns.map(Span::from_nanos) {
+            _ if !self.simulation.world().real_servers().is_empty() => Some(
                 "rcsim cannot tell which writes are lost, because it cannot see the keys of real servers"
                     .to_owned(),
             ),

@@ -1,5 +1,6 @@
 //! Orders that add and remove nodes and shards. An added node is the scenario's next extra node: `e1`, `e2` and so on.
 
+use rcsim::internal::Internals;
 use rcsim_observe::{NodeView, Place, Process, WorldView};
 use rcsim_protocol::NodeIx;
 use rcsim_scenario::{Action, Awaited, Entry, NodeOverride, Predecessor, Span, Target, When};
@@ -103,14 +104,14 @@ impl Gateway {
 
     /// Stops the nodes that all others have forgotten by now. The order ends with the mark `ID-done`.
     pub(crate) fn finish_removals(&mut self) {
-        let has_ended = |it: &Removal| self.simulation.has_entry_ended(&it.program) == Some(true);
+        let has_ended = |it: &Removal| self.simulation.world().has_entry_ended(&it.program) == Some(true);
         let Some(index) = self.removals.iter().position(has_ended) else { return };
         let Removal { program, nodes } = self.removals.remove(index);
         let end = self.simulation.programs().iter().rfind(|run| run.id == program).and_then(|run| run.ended);
         if end.is_none_or(|end| end.status != 0) {
             return;
         }
-        nodes.iter().for_each(|place| self.simulation.mark_as_removed(*place));
+        nodes.iter().for_each(|place| self.simulation.world_mut().mark_as_removed(*place));
         let who = Target::List(nodes.iter().map(|it| Target::Node(self.name_of(*it).to_owned())).collect());
         let entry =
             |step: &str, when, action| Entry::new(format!("{program}-{step}"), when, action).optional();
@@ -118,7 +119,9 @@ impl Gateway {
         let since = vec![Predecessor::end_of(&stop.id)];
         let stopped = When::Following { since, awaits: Awaited::Nothing, within: None, after: Span::ZERO };
         let entries = vec![stop, entry("done", stopped, Action::Check(Vec::new()))];
-        self.troubles.extend(self.simulation.add_entries(entries).err());
+        self.troubles.extend(
+            self.simulation.judged_run().act(|world, schedule| world.add_entries(entries, schedule)).err(),
+        );
     }
 
     fn start_removal(

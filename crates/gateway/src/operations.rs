@@ -1,5 +1,6 @@
 //! Orders for the work of an operator, such as `failover`, `move-slot` and `reboot`. Each is answered when it is done.
 
+use rcsim::internal::Internals;
 use rcsim_observe::{EventKind, NodeStatus, Place, Process, WorldView};
 use rcsim_protocol::{Reply, Slot};
 use rcsim_scenario::{Action, ActionKind, Script, Span, TypedAction};
@@ -76,7 +77,7 @@ impl Gateway {
         );
         let title = format!("a reshard of {count} slots from {} to {}", from.name, to.name);
         let script = Script::on_node(&from.name, &title, &text).map_err(|error| error.message)?;
-        let id = self.simulation.next_entry_id("sh");
+        let id = self.simulation.world_mut().next_entry_id("sh");
         self.simulation.act(Action::Script {
             script,
             terminal: TERMINAL.to_owned(),
@@ -118,7 +119,7 @@ impl Gateway {
 
     /// Starts a job of the operator, and returns the id of its entry.
     pub(crate) fn start_job(&mut self, title: &str, job: Job) -> String {
-        let id = self.simulation.next_entry_id("cli");
+        let id = self.simulation.world_mut().next_entry_id("cli");
         self.simulation.start_program(TERMINAL, title, job.into_program());
         id
     }
@@ -136,7 +137,7 @@ impl Gateway {
             started = self.add_entry(OrderedEntry::on_nodes(ActionKind::Restart, down))?;
         }
         if !running.is_empty() {
-            let id = self.simulation.next_entry_id(ActionKind::Stop.word());
+            let id = self.simulation.world_mut().next_entry_id(ActionKind::Stop.word());
             let length = Some(Span::ZERO.to_string());
             self.add_entry(OrderedEntry::Words(TypedAction::OnNodes {
                 action: ActionKind::Stop,
@@ -156,7 +157,7 @@ impl Gateway {
         let name = self.name_of(place).to_owned();
         let world = self.simulation.look();
         let password = world.node(place).ok_or(format!("{name} is down"))?.settings().requirepass.clone();
-        Ok(Endpoint { port: self.simulation.address_of(place).port(), password, name })
+        Ok(Endpoint { port: self.simulation.world().address_of(place).port(), password, name })
     }
 
     pub(crate) fn single_place(&self, target: &str) -> Result<Place, String> {

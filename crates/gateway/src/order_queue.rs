@@ -7,7 +7,7 @@ use std::collections::VecDeque;
 use std::io;
 use std::time::Duration;
 
-use rcsim::ConnectOutcome;
+use rcsim::internal::{ConnectOutcome, Internals};
 use rcsim_observe::{Process, WorldView};
 use rcsim_protocol::Reply;
 use rcsim_scenario::Span;
@@ -82,7 +82,6 @@ impl Gateway {
     }
 
     /// For the client suite: gives an order, and returns its remark if it has done less than asked.
-    #[doc(hidden)]
     pub fn order_for_remark(&mut self, order: &str) -> Result<Option<String>, OrderError> {
         Ok(if let Answer::Remark(remark) = self.answer_to(order)? { Some(remark) } else { None })
     }
@@ -164,7 +163,7 @@ impl Gateway {
             let place = self.client_log.place_of(connection);
             self.simulation.look().process(place) == Process::Running
                 && self.connect_outcome(place) != ConnectOutcome::Unanswered
-                && !self.simulation.connection_status(self.external_client, connection).is_blocked
+                && !self.simulation.world().connection_status(self.external_client, connection).is_blocked
         })
     }
 }

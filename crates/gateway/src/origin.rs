@@ -1,10 +1,10 @@
 //! The start of the gateway, and of its cluster: at first, and after each reset.
 
-use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
 use mio::Poll;
+use rcsim::internal::Internals;
 use rcsim::{ExternalClient, Simulation};
 use rcsim_protocol::served::Served;
 use rcsim_scenario::{Action, CommandLine, Entry, Scenario, Span, State, When};
@@ -27,7 +27,28 @@ const READY_INTERVAL: Span = Span::from_millis(100);
 pub(crate) const MAX_ADDED_NODES: u32 = 100;
 
 /// Creates the cluster of a scenario with a seed.
-type Starter = Arc<dyn Fn(&Scenario, u64) -> Result<Simulation, String> + Send + Sync>;
+pub type Starter = Arc<dyn Fn(&Scenario, u64) -> Result<Simulation, String> + Send + Sync>;
+
+/// Where a gateway listens, and what runs behind it.
+pub struct OpenOptions {
+    /// The address of the first node, on this machine. Orders need no password there. At 0.0.0.0 or `::` the gateway
+    /// listens on all addresses, and the nodes announce the loopback address.
+    pub first: SocketAddr,
+    /// How virtual time follows real time.
+    pub pace: Pace,
+    /// Another address to which the nodes send clients. It must lead to the gateway's ports.
+    pub announcement: Option<Announcement>,
+    /// Creates the cluster in place of the model, for example with server binaries. Their clocks start at a fixed date,
+    /// and nothing keeps CONFIG SET from making them announce another machine.
+    pub starter: Option<Starter>,
+}
+
+impl OpenOptions {
+    /// The model, whose nodes announce the address that they listen on.
+    pub fn at(first: SocketAddr, pace: Pace) -> OpenOptions {
+        OpenOptions { first, pace, announcement: None, starter: None }
+    }
+}
 
 /// What the cluster is made of, at the start and after a reset.
 pub(crate) struct Origin {
@@ -54,58 +75,19 @@ impl Gateway {
     /// A port cannot be opened, or the scenario sets addresses of nodes, or it uses the name reserved for real
     /// clients.
     pub fn open(scenario: &Scenario, seed: u64, first: u16, pace: Pace) -> Result<Gateway, GatewayError> {
-        Gateway::open_at(scenario, seed, SocketAddr::new(DEFAULT_IP, first), pace)
+        Gateway::open_with(scenario, seed, OpenOptions::at(SocketAddr::new(DEFAULT_IP, first), pace))
     }
 
-    /// As [`Gateway::open`], at another address of this machine. Orders need no password there either. At 0.0.0.0 or
-    /// `::` it listens on all addresses, and the nodes announce the loopback address.
+    /// As [`Gateway::open`], with more choices.
     ///
     /// # Errors
-    /// As [`Gateway::open`]; or the address is one for multicast or broadcast.
-    pub fn open_at(
-        scenario: &Scenario,
-        seed: u64,
-        first: SocketAddr,
-        pace: Pace,
-    ) -> Result<Gateway, GatewayError> {
-        let (origin, ports, poll) = Origin::with_ports(scenario, seed, first, None)?;
-        let cluster = origin.start(&ports, &pace).expect("the model always starts");
-        Ok(Gateway::new(origin, cluster, ports, poll, pace))
-    }
-
-    /// As [`Gateway::open_at`], but the nodes send clients to another address, which must lead to the gateway's ports.
-    ///
-    /// # Errors
-    /// As [`Gateway::open_at`]; or the announced ports clash.
-    pub fn open_announcing(
-        scenario: &Scenario,
-        seed: u64,
-        first: SocketAddr,
-        announcement: Announcement,
-        pace: Pace,
-    ) -> Result<Gateway, GatewayError> {
-        let (origin, ports, poll) = Origin::with_ports(scenario, seed, first, Some(announcement))?;
-        let cluster = origin.start(&ports, &pace).expect("the model always starts");
-        Ok(Gateway::new(origin, cluster, ports, poll, pace))
-    }
-
-    /// As [`Gateway::open_at`], but `start` creates the cluster, for example with server binaries. Their clocks start at
-    /// a fixed date, and nothing keeps CONFIG SET from making them announce another machine.
-    ///
-    /// # Errors
-    /// The text of an error of [`Gateway::open_at`], or of `start`.
-    #[doc(hidden)]
-    pub fn open_with(
-        scenario: &Scenario,
-        seed: u64,
-        first: SocketAddr,
-        pace: Pace,
-        start: Starter,
-    ) -> Result<Gateway, String> {
-        let (origin, ports, poll) =
-            Origin::with_ports(scenario, seed, first, None).map_err(|it| it.to_string())?;
-        let origin = Origin { starter: Some(start), ..origin };
-        let cluster = origin.start(&ports, &pace)?;
+    /// As [`Gateway::open`]; or the address is one for multicast or broadcast, the announced ports clash, or the starter
+    /// fails.
+    pub fn open_with(scenario: &Scenario, seed: u64, options: OpenOptions) -> Result<Gateway, GatewayError> {
+        let OpenOptions { first, pace, announcement, starter } = options;
+        let (origin, ports, poll) = Origin::with_ports(scenario, seed, first, announcement)?;
+        let origin = Origin { starter, ..origin };
+        let cluster = origin.start(&ports, &pace).map_err(GatewayError::Start)?;
         Ok(Gateway::new(origin, cluster, ports, poll, pace))
     }
 
@@ -124,18 +106,11 @@ impl Gateway {
         if self.ports.are_mapped() || self.moves_nodes {
             return Err(GatewayError::OwnAddress { node: "a node with an open bus".to_owned() });
         }
-        if self.origin.scenario.data.is_some()
-            && let Some((node, address)) = self.node_addresses().into_iter().next()
-        {
-            // `GatewayError` is released, and can get no further variant.
-            let why = std::io::Error::new(
-                std::io::ErrorKind::Unsupported,
-                "real servers cannot replicate counted `data`",
-            );
-            return Err(GatewayError::Port { node, port: address.port().saturating_add(10_000), why });
+        if self.origin.scenario.data.is_some() {
+            return Err(GatewayError::CountedData);
         }
         self.real_servers = Some(RealServerSockets::new(self.node_addresses(), self.poll.registry())?);
-        self.simulation.admit_real_servers();
+        self.simulation.with_real_servers(|servers| servers.admit_real_servers());
         self.pace.skip_stalls();
         Ok(self)
     }
@@ -147,7 +122,7 @@ impl Gateway {
 
     /// Why there can be no new cluster as at the start, if so.
     pub fn obstacle_to_reset(&self) -> Option<&'static str> {
-        let is_in_the_way = self.real_servers.is_some() && !self.simulation.real_servers().is_empty();
+        let is_in_the_way = self.real_servers.is_some() && !self.simulation.world().real_servers().is_empty();
         is_in_the_way.then_some(
             "real servers have joined this cluster, and cannot be reset; stop them and start again",
         )
@@ -172,7 +147,7 @@ impl Gateway {
         }
         self.clients.disconnect_from_nodes();
         if self.real_servers.is_some() {
-            simulation.admit_real_servers();
+            simulation.with_real_servers(|servers| servers.admit_real_servers());
         }
         run_until_ready(&self.origin.scenario, &mut simulation);
         pace.jump_to(simulation.now().as_nanos());
@@ -230,10 +205,8 @@ impl Origin {
         check_scenario(&scenario, &Served::at(announced_ip.unwrap_or(first.ip())))?;
         let poll = Poll::new().map_err(GatewayError::Poll)?;
         let mut ports = Ports::open(&scenario.node_names(), first, poll.registry())?;
-        if let Some(Err(why)) = announcement.map(|it| ports.announce(it)) {
-            let node = "the gateway".to_owned();
-            let port = first.port();
-            return Err(GatewayError::Port { node, port, why: io::Error::other(why) });
+        if let Some(announcement) = announcement {
+            ports.announce(announcement).map_err(GatewayError::Announcement)?;
         }
         Ok((Origin { scenario, seed, starter: None }, ports, poll))
     }
@@ -247,9 +220,10 @@ impl Origin {
             (None, None) => Simulation::from_scenario(&scenario, self.seed),
         };
         let mut simulation = simulation.reporting_panics(false);
-        simulation.make_room_for_nodes(MAX_ADDED_NODES);
+        simulation.world_mut().make_room_for_nodes(MAX_ADDED_NODES);
         let external_client = simulation.add_external_client_at(CLIENTS_NAME, ports.simulated_ip());
-        simulation.admit_real_clients(external_client, crate::script_stacks::STORE);
+        simulation
+            .with_client(external_client, |clients| clients.admit_real_clients(crate::script_stacks::STORE));
         simulation.set_client_latency(external_client, CLIENT_LATENCY);
         // Empty nodes boot at time 0, and their ports must be open from the start.
         simulation.run_for(Span::ZERO);

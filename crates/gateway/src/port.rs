@@ -8,7 +8,7 @@ use std::net::SocketAddr;
 
 use mio::net::{TcpListener, TcpStream};
 use mio::{Interest, Registry, Token};
-use rcsim::ConnectOutcome;
+use rcsim::internal::ConnectOutcome;
 
 /// A listening socket.
 #[derive(Debug)]

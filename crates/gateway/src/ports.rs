@@ -9,7 +9,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener};
 
 use mio::net::TcpStream;
 use mio::{Registry, Token};
-use rcsim::ConnectOutcome;
+use rcsim::internal::ConnectOutcome;
 use rcsim_observe::Place;
 use rcsim_protocol::settings::BUS_PORT_DISTANCE;
 

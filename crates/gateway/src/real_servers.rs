@@ -10,7 +10,8 @@ use std::time::Duration;
 
 use mio::net::TcpStream;
 use mio::{Interest, Registry, Token};
-use rcsim::{ConnectOutcome, Simulation, SocketTask};
+use rcsim::Simulation;
+use rcsim::internal::{ConnectOutcome, Internals, SocketTask};
 use rcsim_observe::{Place, Process, WorldView};
 use rcsim_protocol::Command;
 
@@ -115,7 +116,7 @@ impl RealServerSockets {
 
     /// Keeps the new warnings of the simulation for the user.
     pub(crate) fn collect_warnings(&mut self, simulation: &mut Simulation) {
-        self.troubles.append(&mut simulation.take_real_server_warnings());
+        self.troubles.append(&mut simulation.with_real_servers(|servers| servers.take_warnings()));
     }
 
     /// What went wrong since the last call.
@@ -162,7 +163,7 @@ impl RealServerSockets {
                     // The server has closed the connection, or could not be reached.
                     Ok(_) | Err(_) => {
                         if let Some(connection) = self.remove(token) {
-                            simulation.close_real_connection(connection);
+                            simulation.with_real_servers(|servers| servers.close_connection(connection));
                         }
                     }
                 }
@@ -175,14 +176,17 @@ impl RealServerSockets {
     fn take(&mut self, token: usize, bytes: &[u8], simulation: &mut Simulation) -> Result<(), String> {
         let Some(socket) = self.sockets.get_mut(&token) else { return Ok(()) };
         if let Some(connection) = socket.connection {
-            return simulation.receive_from_real_server(connection, bytes);
+            return simulation.with_real_servers(|servers| servers.receive_bytes(connection, bytes));
         }
         let (node, first) = &mut socket.unknown;
         first.extend_from_slice(bytes);
         let from = socket.socket.peer_addr().map_err(|error| error.to_string())?;
         let refused =
             |why| format!("{from} connected to the bus port of {node}, but is not a cluster node: {why}");
-        match simulation.accept_bus_connection(node, from.ip(), first).map_err(refused)? {
+        let place = simulation.place(node).map_err(|error| refused(error.to_string()))?;
+        let accepted =
+            simulation.with_real_servers(|servers| servers.accept_bus_connection(place, from.ip(), first));
+        match accepted.map_err(refused)? {
             Some(connection) => {
                 socket.connection = Some(connection);
                 socket.unknown.1 = Vec::new();
@@ -202,11 +206,11 @@ impl RealServerSockets {
         simulation: &mut Simulation,
         registry: &Registry,
     ) -> Result<(), GatewayError> {
-        for task in simulation.take_socket_tasks() {
+        for task in simulation.with_real_servers(|servers| servers.take_socket_tasks()) {
             match task {
                 SocketTask::Connect { connection, to } => match TcpStream::connect(to) {
                     Ok(socket) => self.add(socket, Some(connection), String::new(), registry)?,
-                    Err(_) => simulation.close_real_connection(connection),
+                    Err(_) => simulation.with_real_servers(|servers| servers.close_connection(connection)),
                 },
                 SocketTask::Send { connection, bytes } => {
                     self.change(connection, |socket| socket.unsent.add_bytes(bytes));
@@ -223,11 +227,12 @@ impl RealServerSockets {
                 && socket.noted != socket.unsent.len()
             {
                 socket.noted = socket.unsent.len();
-                simulation.note_unread_by_real_server(connection, socket.noted as u64);
+                simulation
+                    .with_real_servers(|servers| servers.set_unread_bytes(connection, socket.noted as u64));
             }
             let is_over = !is_open || (socket.closes_when_sent && socket.unsent.len() == 0);
             if is_over && let Some(connection) = self.remove(token) {
-                simulation.close_real_connection(connection);
+                simulation.with_real_servers(|servers| servers.close_connection(connection));
             }
         }
         Ok(())

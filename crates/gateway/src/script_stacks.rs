@@ -4,7 +4,7 @@ use std::any::Any;
 use std::cell::RefCell;
 use std::sync::Weak;
 
-use rcsim::StackStore;
+use rcsim::internal::StackStore;
 
 /// A stack with its ticket.
 type Waiting = (Weak<()>, Box<dyn Any>);

@@ -1,6 +1,7 @@
 //! What has happened in the cluster since its start, for a client that asks.
 
 use rcsim::Simulation;
+use rcsim::internal::Internals;
 use rcsim_explain::{Explanation, ExplanationRequest};
 use rcsim_observe::summary::{NodeSummary, ProgramRun};
 use rcsim_observe::{Event, EventKind, Record};
@@ -49,7 +50,7 @@ impl Story {
 
     /// A note for each setting without effect that CONFIG SET has changed since the last call.
     pub(crate) fn take_notes(&mut self, simulation: &Simulation) -> Vec<String> {
-        let settings = simulation.settings_without_effect();
+        let settings = simulation.world().settings_without_effect();
         let noted = std::mem::replace(&mut self.noted_settings, settings.len());
         settings.iter().skip(noted).map(|name| without_effect(name)).collect()
     }
@@ -75,8 +76,11 @@ impl Story {
         lines.extend(simulation.programs().iter().filter_map(failed_program_line));
         lines.extend(of_clients);
         lines.shared_sort_by_key(|line| line.at_ns);
-        let notes =
-            simulation.settings_without_effect().iter().map(|name| format!("note: {}", without_effect(name)));
+        let notes = simulation
+            .world()
+            .settings_without_effect()
+            .iter()
+            .map(|name| format!("note: {}", without_effect(name)));
         aligned(&lines, SECOND_DIGITS, &Plain).into_iter().chain(notes).collect()
     }
 
@@ -91,7 +95,7 @@ impl Story {
             Goal::State(_) | Goal::End { .. } => return Vec::new(),
         };
         // The events inside real servers are not known.
-        if !simulation.real_servers().is_empty() {
+        if !simulation.world().real_servers().is_empty() {
             return Vec::new();
         }
         let mut summary = simulation.summary();

@@ -4,6 +4,7 @@
 
 use std::time::Duration;
 
+use rcsim::internal::Internals;
 use rcsim_observe::WorldView;
 use rcsim_protocol::Command;
 
@@ -104,7 +105,7 @@ impl Gateway {
         gap.busy_until = Some(RealDeadline::after(REST));
         gap.has_ttls = gap.has_ttls || (!self.pace.has_machine_date() && commands.iter().any(may_set_ttl));
         // Commands without keys are a library's own: handshakes, pings and requests for the slot map.
-        let has_keys = |command| rcsim::keys_of(command).is_some_and(|keys| !keys.is_empty());
+        let has_keys = |command| rcsim::internal::keys_of(command).is_some_and(|keys| !keys.is_empty());
         gap.has_background_work |= !self.timed_orders.is_empty() && commands.iter().any(has_keys);
         self.exposure.note_command(now_ns);
         // That is what follows a failed connect.
@@ -136,7 +137,7 @@ impl Gateway {
             for (connection, client) in self.clients.of_nodes().filter(|(_, it)| it.listens_to_node()) {
                 let is_stuck = self.is_silent(self.client_log.place_of(connection));
                 let is_blocked =
-                    self.simulation.connection_status(self.external_client, connection).is_blocked;
+                    self.simulation.world().connection_status(self.external_client, connection).is_blocked;
                 self.time_gap.has_background_work |= client.is_held() && (is_stuck || is_blocked);
             }
         }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use rcsim::Simulation;
+use rcsim::internal::Internals;
 use rcsim_observe::EventKind;
 use rcsim_protocol::Reply;
 use rcsim_scenario::{ActionKind, Plan, Span};
@@ -110,7 +111,8 @@ impl TimedOrders {
                 Some(Goal::State(_) | Goal::End { .. }) if !checks_states && !is_over => None,
                 // An entry that ends processes for a time ends with their restart.
                 Some(Goal::End { id, .. })
-                    if restart_of(id, simulation.plan()).and_then(|it| simulation.has_entry_ended(it))
+                    if restart_of(id, simulation.world().plan())
+                        .and_then(|it| simulation.world().has_entry_ended(it))
                         == Some(true) =>
                 {
                     (order.goal, order.end_ns) = (None, now_ns + STARTUP_TIME.as_nanos());
@@ -168,7 +170,7 @@ impl TimedOrders {
 
 /// How often an event has happened. Of the events inside real servers only promotions are known.
 fn event_count(name: &str, simulation: &Simulation) -> u64 {
-    let real = if name == EventKind::Promoted.name() { simulation.real_promotions() } else { 0 };
+    let real = if name == EventKind::Promoted.name() { simulation.world().real_promotions() } else { 0 };
     simulation.event_counts().get(name).copied().unwrap_or(0) + real
 }
 
@@ -188,10 +190,10 @@ fn last_mark_of<'p>(id: &str, plan: &'p Plan) -> Option<&'p str> {
 
 /// The reply if a timeline entry has ended, with all steps that it stands for.
 fn reply_at_end(id: &str, status: i32, wants_output: bool, simulation: &Simulation) -> Result<Reply, String> {
-    let plan = simulation.plan();
+    let plan = simulation.world().plan();
     let last_step = last_mark_of(id, plan).or(restart_of(id, plan)).unwrap_or(id);
     match (
-        simulation.has_entry_ended(last_step),
+        simulation.world().has_entry_ended(last_step),
         simulation.programs().iter().rfind(|program| program.id == id),
     ) {
         (None, _) => Ok(Reply::err(format_args!("no entry of the timeline has the id \"{id}\""))),

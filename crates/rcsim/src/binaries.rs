@@ -88,8 +88,7 @@ impl Servers {
         Servers { selection: self.selection.keeping_files(), ..self }
     }
 
-    /// For the search of `rcsim-tokio`.
-    #[doc(hidden)]
+    /// Records the TTL of each key that a request has changed, which a search of an application's faults needs.
     #[must_use]
     pub fn recording_ttls(self) -> Servers {
         Servers { selection: self.selection.recording_ttls(), ..self }

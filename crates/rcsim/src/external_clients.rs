@@ -5,8 +5,9 @@ use std::net::IpAddr;
 use rcsim_client::program::{ProgramEffect, ProgramInput};
 use rcsim_protocol::{Command, Reply};
 use rcsim_scenario::Span;
-use rcsim_world::{ExternalClient, ExternalClientHandle};
+use rcsim_world::ExternalClient;
 
+use crate::internal::Internals;
 use crate::{Error, Simulation};
 
 /// An event on a connection of an external client, with the connection's number.
@@ -60,13 +61,7 @@ impl Simulation {
 
     /// Gives the connections of an external client this one-way latency instead of that of the scenario.
     pub fn set_client_latency(&mut self, client: ExternalClient, latency: impl Into<Span>) {
-        self.with_external_client(client, |client| client.set_latency(latency.into()));
-    }
-
-    /// The former name of [`Simulation::add_external_client`].
-    #[deprecated(note = "use `add_external_client`")]
-    pub fn welcome(&mut self, name: &str) -> ExternalClient {
-        self.add_external_client(name)
+        self.with_client(client, |client| client.set_latency(latency.into()));
     }
 
     /// Starts to open a connection to a node and returns its number. It is established after some virtual time.
@@ -90,7 +85,7 @@ impl Simulation {
 
     /// Sends commands in one write: they arrive together, and the node handles them in one turn of its event loop.
     pub fn send_pipeline(&mut self, client: ExternalClient, connection: u32, commands: Vec<Command>) {
-        self.with_external_client(client, |client| client.send_pipeline(connection, commands));
+        self.with_client(client, |client| client.send_pipeline(connection, commands));
     }
 
     /// Closes a connection.
@@ -98,15 +93,9 @@ impl Simulation {
         self.perform_for(client, ProgramEffect::Close { conn: connection });
     }
 
-    /// The former name of [`Simulation::close_connection`].
-    #[deprecated(note = "use `close_connection`")]
-    pub fn hang_up(&mut self, client: ExternalClient, connection: u32) {
-        self.close_connection(client, connection);
-    }
-
     /// Everything that arrived for the client since the last call, in order.
     pub fn received(&mut self, client: ExternalClient) -> Vec<Received> {
-        let inputs = self.with_external_client(client, |client| client.take_received());
+        let inputs = self.with_client(client, |client| client.take_received());
         let received = inputs.into_iter().filter_map(|input| match input {
             ProgramInput::Connected(conn, _) => Some(Received::Opened(conn)),
             ProgramInput::NotConnected(conn, _) => Some(Received::Refused(conn)),
@@ -121,14 +110,6 @@ impl Simulation {
     }
 
     fn perform_for(&mut self, client: ExternalClient, effect: ProgramEffect) {
-        self.with_external_client(client, |client| client.perform_request(effect));
-    }
-
-    pub(crate) fn with_external_client<T>(
-        &mut self,
-        client: ExternalClient,
-        call: impl FnOnce(&mut ExternalClientHandle<'_>) -> T,
-    ) -> T {
-        self.run.act(|world, schedule| call(&mut world.external_client(client, schedule)))
+        self.with_client(client, |client| client.perform_request(effect));
     }
 }

@@ -3,9 +3,6 @@
 //!
 //! All but `stop`, `power_off` and `restart_as` also take the name of an application's host.
 
-use std::collections::BTreeSet;
-
-use rcsim_observe::{Event, FaultLedger, Record};
 use rcsim_protocol::Version;
 use rcsim_scenario::{Action, Address, DiskContents, Span, Target};
 
@@ -28,37 +25,9 @@ impl Simulation {
     /// # Ok::<(), rcsim::Error>(())
     /// ```
     pub fn act(&mut self, action: Action) -> u32 {
-        let number = self.run.act(|world, schedule| world.act_now(action, schedule));
-        self.check_invariants();
+        let number = self.run.act_now(action);
+        self.invariants.assert(&self.run);
         number
-    }
-
-    /// The last element of [`Simulation::faults`].
-    #[doc(hidden)]
-    pub fn last_fault(&self) -> Option<FaultLedger> {
-        let world = self.run.world();
-        world.ledger(world.fault_ledger_count().checked_sub(1)?)
-    }
-
-    /// Updates an earlier result of [`Simulation::faults`] as far as the text of these events needs it: adds the new faults,
-    /// and renews those that the events name. The cost does not grow with the number of earlier faults.
-    #[doc(hidden)]
-    pub fn update_faults(&self, faults: &mut Vec<FaultLedger>, records: &[Record]) {
-        let world = self.run.world();
-        let known = faults.len();
-        faults.extend((known..world.fault_ledger_count()).filter_map(|number| world.ledger(number)));
-        let named = records.iter().filter_map(|record| match record.event {
-            Event::FaultStarted { fault }
-            | Event::FaultEnded { fault }
-            | Event::ProgramAsked { fault }
-            | Event::ProgramEnded { fault, .. } => Some(fault as usize),
-            _ => None,
-        });
-        for number in named.filter(|number| *number < known).collect::<BTreeSet<usize>>() {
-            if let Some(ledger) = world.ledger(number) {
-                faults[number] = ledger;
-            }
-        }
     }
 
     /// `kill -9`: the kernel resets the connections; the page cache survives.
@@ -155,14 +124,6 @@ impl Simulation {
         let group = nodes.iter().map(|node| self.target(node)).collect::<Result<Vec<_>, _>>()?;
         self.act(Action::Partition { groups: vec![group, vec![Target::Rest]], length: None });
         Ok(())
-    }
-
-    /// Another name for [`Simulation::partition`].
-    ///
-    /// # Errors
-    /// [`Error::UnknownNode`]
-    pub fn isolate(&mut self, nodes: &[&str]) -> Result<(), Error> {
-        self.partition(nodes)
     }
 
     /// Drops all packets from one node to another until [`Simulation::heal`]. The other direction stays open.

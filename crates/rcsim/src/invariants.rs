@@ -46,7 +46,7 @@ impl Simulation {
         check: impl FnMut(ClusterView<'_>) -> Result<(), String> + Clone + Send + 'static,
     ) {
         self.invariants.add(name, check);
-        self.check_invariants();
+        self.invariants.assert(&self.run);
     }
 
     /// Executes events until `end_ns`, or until `must_stop`. Returns whether it has reached that time.
@@ -65,20 +65,6 @@ impl Simulation {
         }
         is_reached
     }
-
-    /// Executes the next event, unless it is later than `end_ns`. Returns whether there was one.
-    pub(crate) fn step_until(&mut self, end_ns: u64) -> bool {
-        let has_stepped = self.run.step(end_ns);
-        self.check_invariants();
-        has_stepped
-    }
-
-    pub(crate) fn check_invariants(&mut self) {
-        let world = self.run.world().at(self.run.now_ns());
-        if let Some(violation) = self.invariants.first_violation(&world) {
-            panic!("{}", violation.message);
-        }
-    }
 }
 
 /// The invariants of a test, each with its name.
@@ -93,6 +79,13 @@ pub(crate) struct Violation {
 }
 
 impl Invariants {
+    /// Fails the test if one of them is violated now.
+    pub(crate) fn assert(&mut self, run: &JudgedRun) {
+        if let Some(violation) = self.first_violation(&run.world().at(run.now_ns())) {
+            panic!("{}", violation.message);
+        }
+    }
+
     pub(crate) fn add(&mut self, name: &str, check: impl Check + 'static) {
         self.0.push((name.to_owned(), Box::new(check)));
     }

@@ -59,11 +59,8 @@
 //! With the feature `binaries`, nodes can run unmodified binaries of Redis or Valkey instead of the model; see the module
 //! of that name.
 
-mod added_entries;
-mod application_hosts;
 #[cfg(feature = "binaries")]
 pub mod binaries;
-mod boxed_run;
 mod builder;
 mod cluster_view;
 mod confirmed_writes;
@@ -72,10 +69,10 @@ mod external_clients;
 mod failure;
 mod faults;
 mod foreign_cases;
+#[doc(hidden)]
+pub mod internal;
 mod invariants;
 mod programs;
-mod real_clients;
-mod real_servers;
 mod rerun;
 mod simulation;
 mod states;
@@ -84,35 +81,19 @@ pub mod strategies;
 mod targets;
 pub mod types;
 
-#[doc(hidden)]
-pub use application_hosts::HostNameError;
 pub use builder::Builder;
 pub use cluster_view::{ClusterNode, ClusterView};
 pub use confirmed_writes::{DurabilityError, keeps_confirmed_writes};
 pub use error::{Error, ForkError};
 pub use external_clients::Received;
 pub use failure::Failure;
-#[doc(hidden)]
-pub use rcsim_observe::application::{Application, AwaitedAnswer, PendingRequest};
 pub use rcsim_observe::{
     Attribution, Explanation, InvariantOutcome, Judgement, NodeView, Unjudged, WorldView,
 };
 pub use rcsim_runner::{Options, require_judged, run};
 pub use rcsim_world::ExternalClient;
-// The plumbing of `rcsim-gateway` and `rcsim-tokio`. It is released, but no test needs it.
-#[doc(hidden)]
-pub use rcsim_world::real_servers::{RealServer, SocketTask};
-#[doc(hidden)]
-pub use rcsim_world::{
-    ApplicationHost, ConnectOutcome, ConnectionStatus, HostEvent, StackStore, StreamError, StreamId, keys_of,
-    may_change_keys,
-};
 pub use simulation::Simulation;
 pub use types::{LossCause, RespVersion, RunEnd};
-
-/// The former name of [`ExternalClient`].
-#[deprecated(note = "use `ExternalClient`")]
-pub type Guest = ExternalClient;
 
 /// The items that tests need. Most need only these:
 ///
@@ -142,13 +123,6 @@ pub mod prelude {
         Expectation, Pacing, Profile, Rate, Ratio, ReadsFrom, Scenario, Span, Spread, State, Target, Traffic,
         Wait, When, Workload,
     };
-
-    // The former names of `WorldView`, `NodeView` and `ExternalClient`, for tests that still use them.
-    #[doc(hidden)]
-    #[expect(deprecated, reason = "old tests take it from here")]
-    pub use crate::Guest;
-    #[doc(hidden)]
-    pub use rcsim_observe::{NodeView as NodeGlimpse, WorldView as Glimpse};
 
     #[cfg(feature = "proptest")]
     pub use crate::strategies::{Covered, Property, PropertyError};

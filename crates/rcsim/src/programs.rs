@@ -9,10 +9,6 @@ use rcsim_scenario::{Action, CommandLine, Span};
 
 use crate::{Error, Failure, Simulation};
 
-/// The terminal for programs that the test waits for. If a program still runs there, another terminal with a number
-/// is used.
-const TERMINAL: &str = "test";
-
 /// A program that the test has written.
 #[derive(Clone)]
 pub(crate) struct OwnProgram {
@@ -46,7 +42,7 @@ impl Simulation {
         for node in line.nodes() {
             self.place(node)?;
         }
-        let terminal = self.free_terminal();
+        let terminal = self.run.free_terminal();
         let number = self.programs().len();
         let typed = typed.iter().map(|line| (*line).to_owned()).collect();
         self.act(Action::Cli { terminal, line, typed, exit: None, prints: Vec::new() });
@@ -80,7 +76,7 @@ impl Simulation {
     /// # Ok::<(), rcsim::Error>(())
     /// ```
     pub fn run_program(&mut self, title: &str, program: Program, limit: impl Into<Span>) -> ProgramRun {
-        let terminal = self.free_terminal();
+        let terminal = self.run.free_terminal();
         let number = self.programs().len();
         self.start_program(&terminal, title, program);
         self.wait_for_program(number, limit.into())
@@ -145,7 +141,7 @@ impl Simulation {
         let title = CommandLine::from_words(&words);
         let captures_variables = program.captures_variables();
         let index = self.run.act(|world, schedule| world.start_program(terminal, title, program, schedule));
-        let entry = self.plan()[index as usize].id.clone();
+        let entry = self.run.world().plan()[index as usize].id.clone();
         self.own_programs.push(OwnProgram { entry, terminal: terminal.to_owned(), captures_variables });
     }
 
@@ -170,19 +166,8 @@ impl Simulation {
         }
     }
 
-    /// A terminal at which no program runs.
-    fn free_terminal(&self) -> String {
-        let numbered = (2..).map(|number| format!("{TERMINAL}-{number}"));
-        let is_free =
-            |name: &String| self.programs().iter().all(|run| run.terminal != *name || run.ended.is_some());
-        let free = std::iter::once(TERMINAL.to_owned()).chain(numbered).find(is_free);
-        free.expect("there are more numbers than programs")
-    }
-
     /// Lets time pass until the program with this number ends.
     fn wait_for_program(&mut self, number: usize, limit: Span) -> ProgramRun {
-        let end = self.run.now_ns().saturating_add(limit.as_nanos());
-        while self.programs()[number].ended.is_none() && self.step_until(end) {}
-        self.programs()[number].clone()
+        self.run.wait_for_program(number, limit, &mut |run| self.invariants.assert(run))
     }
 }

@@ -6,16 +6,12 @@ use std::fmt;
 use rcsim_observe::summary::{NodeSummary, Summary, Verdict};
 use rcsim_observe::{FaultLedger, Finding, Names, Operation, Record, WorldView};
 use rcsim_protocol::Reply;
-use rcsim_runner::JudgedRun;
-use rcsim_scenario::{Action, Argument, Scenario, Span, State, Target};
+use rcsim_runner::{JudgedRun, SteeredRun};
+use rcsim_scenario::{Argument, Scenario, Span, State};
 
-use crate::boxed_run::BoxedRun;
 use crate::invariants::Invariants;
 use crate::programs::OwnProgram;
 use crate::{Builder, Error, ForkError, failure, foreign_cases, rerun};
-
-/// Reply timeout of [`Simulation::command`].
-const REPLY_LIMIT: Span = Span::from_secs(1);
 
 /// A simulated cluster that test code controls step by step. A clone is a fork: both continue independently from the
 /// same state. Real servers fall silent in a clone, and a running program of the test is replayed from its start,
@@ -39,7 +35,7 @@ const REPLY_LIMIT: Span = Span::from_secs(1);
 /// same faults.
 #[derive(Clone)]
 pub struct Simulation {
-    pub(crate) run: BoxedRun,
+    pub(crate) run: SteeredRun,
     pub(crate) names: Vec<String>,
     /// The number of connections that external clients have opened.
     pub(crate) connections: u32,
@@ -81,7 +77,7 @@ impl Simulation {
         let names = run.world().scenario().node_names();
         Simulation {
             names,
-            run: BoxedRun::new(run),
+            run: SteeredRun::new(run),
             connections: 0,
             own_programs: Vec::new(),
             invariants: Invariants::default(),
@@ -99,7 +95,7 @@ impl Simulation {
     /// # Errors
     /// [`ForkError`]: real servers are members of the cluster.
     pub fn fork(&self) -> Result<Simulation, ForkError> {
-        if let servers @ [_, ..] = self.real_servers() {
+        if let servers @ [_, ..] = self.run.world().real_servers() {
             return Err(ForkError { real_servers: servers.iter().map(|it| it.name.clone()).collect() });
         }
         self.warn_of_replayed_programs();
@@ -118,7 +114,9 @@ impl Simulation {
 
     /// Executes the next event. Returns `false` if there is none.
     pub fn step(&mut self) -> bool {
-        self.step_until(u64::MAX)
+        let has_stepped = self.run.step(u64::MAX);
+        self.invariants.assert(&self.run);
+        has_stepped
     }
 
     /// Lets this much virtual time pass.
@@ -168,16 +166,7 @@ impl Simulation {
         let node = self.names[self.place(node)?.index()].clone();
         let argv: Vec<Argument> = words.into_iter().map(|word| Argument::from_text(word.as_ref())).collect();
         assert!(!argv.is_empty(), "a command has at least a name");
-        let entry = self.act(Action::Command { node: Target::Node(node), argv, reply: None });
-        let end = self.run.now_ns().saturating_add(REPLY_LIMIT.as_nanos());
-        loop {
-            if let Some(result) = self.run.take_command_result(entry) {
-                return Ok(result.reply);
-            }
-            if !self.step_until(end) {
-                return Ok(None);
-            }
-        }
+        Ok(self.run.command(node, argv, &mut |run| self.invariants.assert(run)))
     }
 
     /// The content of a file on the disk of a node, such as its nodes.conf; `None` if there is no such file. It may be

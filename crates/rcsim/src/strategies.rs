@@ -21,13 +21,13 @@
 //! `RCSIM_CASE` has its path, every strategy for a [`Case`] gives only that one.
 
 mod case;
-mod case_tree;
+pub(crate) mod case_tree;
 mod closing_words;
 mod coverage;
 mod fault_list;
 mod property;
 mod random_action;
-mod recovery;
+pub(crate) mod recovery;
 mod timeline;
 mod topology;
 mod workload;
@@ -35,8 +35,6 @@ mod workload;
 #[cfg(feature = "binaries")]
 pub use case::hold_with;
 pub use case::{Case, cases, everything, hold, nemesis, repeatable, small, with_faults};
-#[doc(hidden)]
-pub use case_tree::has_saved_case;
 pub use coverage::{Coverage, CoverageError, Covered};
 pub use property::{Property, PropertyError};
 pub use random_action::{Family, HostFault};
@@ -47,5 +45,3 @@ pub use topology::{Settings, Topology, settings, topologies};
 pub use workload::workloads;
 
 pub use crate::Failure;
-#[doc(hidden)]
-pub use crate::rerun::save_case;

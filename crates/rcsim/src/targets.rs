@@ -3,6 +3,7 @@
 use rcsim_observe::Place;
 use rcsim_scenario::{Target, parse_target};
 
+use crate::internal::Internals;
 use crate::{Error, Simulation};
 
 impl Simulation {

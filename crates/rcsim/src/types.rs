@@ -52,11 +52,3 @@ pub use rcsim_scenario::{
     RestartChange, RunEnd, Script, ScriptError, Session, Severity, ShardData, Shift, Size, SlotRange,
     SlotRef, Variable, Vocabulary, Wire, Zones,
 };
-
-/// The syntax tree of a [`Script`].
-pub mod syntax {
-    pub use rcsim_shell::syntax::{
-        Assigned, Assignment, Chain, CommandKind, List, Parameter, ParameterOperation, Piece, Pipeline,
-        Redirection, RedirectionTarget, ShellCommand, Statement, Test, Word,
-    };
-}

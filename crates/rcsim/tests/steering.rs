@@ -1,6 +1,7 @@
 //! Tests of [`rcsim::Simulation`].
 
 use rcsim::Error;
+use rcsim::internal::Internals;
 use rcsim::prelude::*;
 
 fn quick() -> Simulation {
@@ -27,8 +28,8 @@ fn a_fork_goes_the_same_way_as_its_original() {
 #[test]
 fn a_fork_is_refused_once_a_real_server_takes_part() {
     let mut cluster = quick();
-    cluster.admit_real_servers();
-    cluster.advance_clocks(Duration::from_millis(1));
+    cluster.with_real_servers(|servers| servers.admit_real_servers());
+    cluster.with_real_servers(|servers| servers.advance_node_clocks(1_000_000));
     assert_eq!(cluster.fork().expect("all members are simulated").fingerprint(), cluster.fingerprint());
     cluster.command("n1", ["CLUSTER", "MEET", "127.0.0.1", "8000"]).expect("there is an n1");
     cluster.run_for(Span::from_millis(500));
@@ -188,7 +189,7 @@ fn a_fault_method_does_the_same_as_the_scenario_key_of_its_name() {
         (r#""power-off": "n1""#, |cluster| cluster.power_off("n1")),
         (r#""pause": "n1""#, |cluster| cluster.pause("n1")),
         (r#""partition": [["n1"], ["*"]]"#, |cluster| cluster.partition(&["n1"])),
-        (r#""partition": [["n1"], ["*"]]"#, |cluster| cluster.isolate(&["n1"])),
+        (r#""partition": [["n1"], ["*"]]"#, |cluster| cluster.partition(&["n1"])),
         (r#""cut": { "from": "n1", "to": "n2" }"#, |cluster| cluster.cut("n1", "n2")),
     ];
     for (entry, method) in methods {

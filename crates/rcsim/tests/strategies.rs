@@ -99,7 +99,7 @@ fn a_case_that_does_not_hold_leaves_a_report_and_a_file_that_repeats_it() {
 #[test]
 fn tests_that_are_not_recognised_do_not_share_a_saved_case() {
     let save_in = |name: &str| {
-        let save = || strategies::save_case(&Scenario::named("x"), "finding").expect("it is saved");
+        let save = || rcsim::internal::save_case(&Scenario::named("x"), "finding").expect("it is saved");
         std::thread::Builder::new().name(name.to_owned()).spawn(save).unwrap().join().unwrap()
     };
     assert_ne!(save_in("orders"), save_in("locks"));

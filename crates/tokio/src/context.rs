@@ -6,8 +6,9 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
+use rcsim::Simulation;
+use rcsim::internal::{ApplicationHost, Internals};
 use rcsim::prelude::{Process, WorldView};
-use rcsim::{ApplicationHost, Simulation};
 
 use crate::isolation::{Isolation, Suspension};
 use crate::net::Sockets;
@@ -45,7 +46,7 @@ pub fn note(text: impl std::fmt::Display) {
         && let Some(host) = context.running_host.get()
     {
         let text = text.to_string();
-        context.cluster().host_note(host, &text);
+        context.cluster().with_hosts(|hosts| hosts.add_note(host, &text));
     }
 }
 
@@ -107,7 +108,7 @@ impl Context {
         call: impl FnOnce(Rc<Context>) -> T,
     ) -> (Simulation, T) {
         let (until, sockets, running_host) = Default::default();
-        let isolation = Isolation::new(cluster.start_unix_ms());
+        let isolation = Isolation::new(cluster.world().start_unix_ms());
         isolation.isolate_thread();
         let context = Rc::new(Context {
             cluster: RefCell::new(cluster),
@@ -147,7 +148,7 @@ impl Context {
     pub(crate) fn until(&self) -> Duration {
         let mut cluster = self.cluster();
         if Duration::from(cluster.now()) >= self.until.get() {
-            self.until.set(cluster.settle_end_of_faults().into());
+            self.until.set(rcsim::internal::settle_end_of_faults(&mut cluster).into());
         }
         self.until.get()
     }

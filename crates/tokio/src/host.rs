@@ -7,7 +7,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use rcsim::{ApplicationHost, HostEvent};
+use rcsim::internal::{ApplicationHost, HostEvent, Internals};
 use tokio::runtime::{Builder, LocalOptions, LocalRuntime};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, advance, sleep_until};
@@ -159,7 +159,7 @@ impl Host {
                 .block_on(&mut process.main)
                 .unwrap_or_else(|_| Err("its task has panicked".into()));
             result.map_err(|error| Problem::of_error(&self.name, &*error))?;
-            context.cluster().host_exit(self.id);
+            context.cluster().with_hosts(|hosts| hosts.exit(self.id));
             self.end(context);
         }
         panics.check(&self.name)

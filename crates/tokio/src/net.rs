@@ -9,7 +9,8 @@ use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{self, Poll, Waker};
 
-use rcsim::{ApplicationHost, HostEvent, Simulation, StreamError, StreamId};
+use rcsim::Simulation;
+use rcsim::internal::{ApplicationHost, HostEvent, Internals, StreamError, StreamId};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 use crate::context::Context;
@@ -60,8 +61,8 @@ impl TcpStream {
         let running = Context::current().and_then(|context| Some((context.running_host.get()?, context)));
         let (host, context) =
             running.ok_or_else(|| io::Error::other("only a host of a `Sim` can connect to a node"))?;
-        let id = context.cluster().host_connect(host, node, port);
-        let room = context.cluster().host_limit_buffers(host, id);
+        let id = context.cluster().with_hosts(|hosts| hosts.connect(host, node, port));
+        let room = context.cluster().with_hosts(|hosts| hosts.limit_buffers(host, id));
         let socket =
             Arc::new(Socket { host, state: Mutex::new(SocketState { room, ..SocketState::default() }) });
         context.sockets.open.borrow_mut().insert(id, Arc::clone(&socket));
@@ -124,7 +125,10 @@ impl AsyncWrite for TcpStream {
         let bytes = &bytes[..state.room.min(bytes.len() as u64) as usize];
         state.room -= bytes.len() as u64;
         drop(state);
-        Poll::Ready(self.send(|cluster, host| cluster.host_write(host, self.id, bytes)).map(|()| bytes.len()))
+        Poll::Ready(
+            self.send(|cluster, host| cluster.with_hosts(|hosts| hosts.write(host, self.id, bytes)))
+                .map(|()| bytes.len()),
+        )
     }
 
     fn poll_flush(self: Pin<&mut Self>, _: &mut task::Context<'_>) -> Poll<io::Result<()>> {
@@ -135,7 +139,9 @@ impl AsyncWrite for TcpStream {
         if std::mem::replace(&mut self.is_shut_down, true) || self.socket.state().end.is_some() {
             return Poll::Ready(Ok(()));
         }
-        Poll::Ready(self.send(|cluster, host| cluster.host_shut_down(host, self.id)))
+        Poll::Ready(
+            self.send(|cluster, host| cluster.with_hosts(|hosts| hosts.shut_down_writing(host, self.id))),
+        )
     }
 }
 
@@ -231,10 +237,13 @@ impl Sockets {
 
     /// Tells the cluster what the hosts have read and dropped.
     pub(crate) fn report_to(&self, cluster: &mut Simulation) {
-        self.reads.take().into_iter().for_each(|(host, id, bytes)| cluster.host_read(host, id, bytes));
+        self.reads
+            .take()
+            .into_iter()
+            .for_each(|(host, id, bytes)| cluster.with_hosts(|hosts| hosts.note_read(host, id, bytes)));
         while let Some(id) = self.dropped.borrow_mut().pop() {
             if let Some(socket) = self.open.borrow_mut().remove(&id) {
-                cluster.host_close(socket.host, id);
+                cluster.with_hosts(|hosts| hosts.close(socket.host, id));
             }
         }
     }

@@ -20,6 +20,8 @@ use redis::{
 };
 use tokio::task::JoinSet;
 
+use rcsim::internal::Internals;
+
 use crate::net::TcpStream;
 
 /// The crate's cluster client on simulated connections.
@@ -88,7 +90,7 @@ pub async fn pubsub(url: impl IntoConnectionInfo) -> RedisResult<PubSub> {
 pub fn urls() -> Vec<String> {
     crate::with_cluster(|cluster| {
         let places = (0..cluster.node_names().len() as u32).map(rcsim::prelude::Place);
-        places.map(|place| format!("redis://{}", cluster.address_of(place))).collect()
+        places.map(|place| format!("redis://{}", cluster.world().address_of(place))).collect()
     })
 }
 

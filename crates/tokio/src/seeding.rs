@@ -1,6 +1,6 @@
 //! What reports say if `HashMap` and `rand` do not follow the seed of a case.
 
-use rcsim::strategies::has_saved_case;
+use rcsim::internal::has_saved_case;
 
 /// The reason or the remedy; `None` if they are seeded.
 pub(crate) fn obstacle() -> Option<&'static str> {

@@ -7,6 +7,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use rcsim::Simulation;
+use rcsim::internal::Internals;
 use rcsim::prelude::{FaultLedger, Span, State};
 use rcsim::strategies::Case;
 use rcsim::types::ActionKind;
@@ -222,7 +223,7 @@ impl Sim {
     }
 
     fn deliver_events(&mut self) -> Result<(), Problem> {
-        let events = self.context.cluster().take_host_events();
+        let events = self.context.cluster().with_hosts(|hosts| hosts.take_events());
         for (id, event) in events {
             if let Some(host) = self.hosts.iter_mut().find(|host| host.id == id && !host.has_ended()) {
                 host.handle(event, &self.context)?;
@@ -241,7 +242,7 @@ fn active_network_fault(cluster: &Simulation) -> Option<String> {
             && fault.executions.iter().any(|execution| execution.end_ns.is_none())
     };
     let is_at_request =
-        |id: &str| cluster.plan().entry(id).is_some_and(|entry| entry.when.request().is_some());
+        |id: &str| cluster.world().plan().entry(id).is_some_and(|entry| entry.when.request().is_some());
     let active = cluster.faults().into_iter().find(|fault| is_lasting(fault) && !is_at_request(&fault.id));
     active.map(|fault| fault.id)
 }

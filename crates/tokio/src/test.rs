@@ -158,7 +158,8 @@ impl Test {
         let mut runner = self.runner();
         let mut coverage = Coverage::default();
         let spare = if self.has_random_faults { SPARE_CASES } else { 0 };
-        for number in 1..=if strategies::has_saved_case() { 1 } else { self.cases.saturating_add(spare) } {
+        for number in 1..=if rcsim::internal::has_saved_case() { 1 } else { self.cases.saturating_add(spare) }
+        {
             if number > self.cases && !coverage.needs_spare_case() {
                 break;
             }
@@ -170,7 +171,7 @@ impl Test {
                 Err(problem) if problem.cause == Cause::Usage => return Err(problem.into()),
                 Err(_) if self.has_random_faults && trial.is_beyond_recovery() => coverage.leave_out(),
                 Err(_) => {
-                    if !strategies::has_saved_case() {
+                    if !rcsim::internal::has_saved_case() {
                         eprintln!("Case {number} has failed. Any panic above is from before shrinking.");
                     }
                     return Err(self.report(trial, number, &mut tree, body)?.into());

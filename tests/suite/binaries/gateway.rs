@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use rcsim::Simulation;
 use rcsim::binaries::Servers;
-use rcsim_gateway::{Gateway, Pace, default_cluster};
+use rcsim_gateway::{Gateway, OpenOptions, Pace, default_cluster};
 use rcsim_scenario::Scenario;
 
 use super::binaries;
@@ -22,7 +22,9 @@ fn binary_nodes_serve_real_clients_while_they_move_join_and_leave() {
         let mut scenario = default_cluster();
         scenario.cluster.settings.push(("repl-diskless-sync-delay".to_owned(), "0".to_owned()));
         let first = "127.0.0.1:0".parse().unwrap();
-        let gateway = Gateway::open_with(&scenario, 1, first, Pace::on_demand(), Arc::new(start)).unwrap();
+        let options =
+            OpenOptions { starter: Some(Arc::new(start)), ..OpenOptions::at(first, Pace::on_demand()) };
+        let gateway = Gateway::open_with(&scenario, 1, options).unwrap();
         let cluster = gateway.into_background().unwrap();
         let play = |orders: &[&str]| orders.iter().for_each(|order| _ = cluster.order(order).unwrap());
         let address = |node: &str| cluster.node_addresses().into_iter().find(|it| it.0 == node).unwrap().1;

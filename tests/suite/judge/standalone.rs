@@ -1,7 +1,8 @@
 //! A run without a cluster is judged by fewer invariants, but a server that loses data is still found.
 
+use rcsim::LossCause;
+use rcsim::internal::{HostEvent, Internals};
 use rcsim::prelude::*;
-use rcsim::{HostEvent, LossCause};
 
 use super::findings;
 
@@ -25,13 +26,15 @@ fn run(fsync: &str, without: &str) -> Summary {
     let host = simulation.add_host("app").unwrap();
     for round in 0..2 {
         simulation.run_for(Span::from_secs(1));
-        let stream = simulation.host_connect(host, "n1", 6379);
+        let stream = simulation.with_hosts(|hosts| hosts.connect(host, "n1", 6379));
         simulation.run_for(Span::from_millis(10));
         for key in 0..500 {
-            simulation.host_write(host, stream, format!("SET key:{round}:{key} some-value\r\n").as_bytes());
+            simulation.with_hosts(|hosts| {
+                hosts.write(host, stream, format!("SET key:{round}:{key} some-value\r\n").as_bytes())
+            });
             simulation.run_for(Span::from_millis(5));
         }
-        let events = simulation.take_host_events();
+        let events = simulation.with_hosts(|hosts| hosts.take_events());
         assert!(events.iter().any(|(_, event)| matches!(event, HostEvent::Data(..))), "round {round}");
         simulation.power_off("n1").unwrap();
         simulation.restart("n1").unwrap();

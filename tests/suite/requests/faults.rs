@@ -1,6 +1,7 @@
 //! Each fault at a request, as its sender sees it.
 
 use rcsim::binaries::Servers;
+use rcsim::internal::Internals;
 use rcsim::prelude::Verdict;
 use rcsim_observe::LoggedRequest;
 
@@ -145,7 +146,7 @@ fn a_command_that_runs_after_its_sender_has_left_is_recorded() {
     let stream = client.connect("n1");
     client.read(stream, 100);
     client.write(stream, "INCR b");
-    client.cluster.host_close(client.host, stream);
+    client.cluster.with_hosts(|hosts| hosts.close(client.host, stream));
     assert_eq!(client.ask("n1", "INCR b"), "2");
     let log = client.log();
     assert_eq!(

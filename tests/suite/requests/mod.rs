@@ -5,8 +5,8 @@ mod record;
 mod senders;
 
 use rcsim::binaries::Servers;
+use rcsim::internal::{ApplicationHost, HostEvent, Internals, StreamId};
 use rcsim::prelude::{Scenario, Simulation, Span};
-use rcsim::{ApplicationHost, HostEvent, StreamId};
 use rcsim_observe::RequestLog;
 use rcsim_protocol::Reply;
 use rcsim_protocol::resp::ReplyDecoder;
@@ -41,16 +41,14 @@ impl Client {
     }
 
     fn connect(&mut self, node: &str) -> StreamId {
-        self.cluster.host_connect(self.host, node, 6379)
+        self.cluster.with_hosts(|hosts| hosts.connect(self.host, node, 6379))
     }
 
     /// Writes commands, which semicolons separate, as one pipeline.
     fn write(&mut self, stream: StreamId, commands: &str) {
-        self.cluster.host_write(
-            self.host,
-            stream,
-            format!("{}\r\n", commands.replace("; ", "\r\n")).as_bytes(),
-        );
+        self.cluster.with_hosts(|hosts| {
+            hosts.write(self.host, stream, format!("{}\r\n", commands.replace("; ", "\r\n")).as_bytes())
+        });
     }
 
     /// What a connection gets within this time. Any other event is an error with its name.
@@ -58,7 +56,7 @@ impl Client {
         self.cluster.run_for(Span::from_millis(ms));
         let mut decoder = ReplyDecoder::default();
         let mut replies = Vec::new();
-        for (_, event) in self.cluster.take_host_events() {
+        for (_, event) in self.cluster.with_hosts(|hosts| hosts.take_events()) {
             match event {
                 HostEvent::Data(id, bytes) if id == stream => decoder.feed(&bytes),
                 HostEvent::Failed(id, error) if id == stream => {

@@ -18,9 +18,6 @@ use crate::output::terminal::Terminal;
 
 /// Validates all files and folders; fails if any file has an error.
 pub(crate) fn check(arguments: &CheckArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
-    if let Some(id) = &arguments.explain {
-        return explain(id, terminal);
-    }
     let mut files = Vec::new();
     for path in &arguments.paths {
         let before = files.len();
@@ -174,19 +171,4 @@ fn collect(
         }
     }
     Ok(())
-}
-
-fn explain(id: &str, terminal: &Terminal) -> Result<Exit, CommandError> {
-    let id = id.to_ascii_uppercase();
-    if id == "ALL" {
-        let line = |code: &rcsim_scenario::Code| format!("{}  {}. {}\n", code.id, code.title, code.why);
-        terminal.result(&rcsim_scenario::CODES.iter().map(line).collect::<String>())?;
-        return Ok(Exit::Done);
-    }
-    let Some(code) = rcsim_scenario::explain(&id) else {
-        let ids = rcsim_scenario::CODES.iter().map(|code| code.id).collect::<Vec<_>>().join(", ");
-        return Err(CommandError::Message(format!("there is no error code {id}; the codes are {ids}")));
-    };
-    terminal.result(&format!("{}: {}\n\n{}\n", code.id, code.title, code.why))?;
-    Ok(Exit::Done)
 }

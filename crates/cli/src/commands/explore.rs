@@ -252,17 +252,12 @@ fn prepare(
     if arguments.swarm && description.scenario.nemesis.is_none() {
         return Err(because(NoNemesis));
     }
-    if arguments.guided {
-        terminal.note("--guided is deprecated and runs plain seeds, which find as many bugs");
-    }
     match arguments.out.as_deref().map(|path| Folder::create(path, &description)).transpose() {
         Err(FolderError::Taken(path)) if arguments.resume_if_same => {
             let (_, stored) = Folder::open_to_read(&path).map_err(because)?;
-            let method = if arguments.guided && stored.method == Method::Guided {
-                Method::Guided
-            } else {
-                description.method
-            };
+            // An unfinished guided search of an earlier release starts again with plain seeds.
+            let is_guided = stored.method == Method::Guided && description.method == Method::Plain;
+            let method = if is_guided { Method::Guided } else { description.method };
             let given = SweepDefinition { method, ..description };
             check_same_sweep(&path, &stored, &given)?;
             check_same_binaries(&path, &stored, &binaries)?;
@@ -305,7 +300,7 @@ fn check_same_sweep(
         (as_stored(&scenario) != as_stored(&given.scenario), "the scenario"),
         (stored.seeds != given.seeds, "the seeds"),
         (stored.shard != given.shard, "--shard"),
-        (stored.method != given.method, "--swarm or --guided"),
+        (stored.method != given.method, "--swarm"),
         (stored.known_weaknesses != given.known_weaknesses, "--known-weaknesses"),
         (stored.requires_judged != given.requires_judged, "--require-judged"),
         (stored.requires_same != given.requires_same, "--require-same"),

@@ -61,17 +61,12 @@ pub(crate) fn list(arguments: &ListArguments, terminal: &Terminal) -> Result<Exi
         }
     }
     if is_json {
-        let chosen = arguments.explain.as_ref().map(|id| find(&entries, singular(what), id)).transpose()?;
-        print_json(chosen.map_or(&entries[..], std::slice::from_ref), terminal)?;
+        print_json(&entries, terminal)?;
         return Ok(Exit::Done);
     }
-    let text = match (&arguments.explain, terminal.size()) {
-        (Some(id), _) => lookup::wrapped(
-            &explain(&entries, singular(what), id)?,
-            terminal.screen_width().unwrap_or(usize::MAX),
-        ),
-        (None, Some(_)) => screen::list(what, &entries, arguments.all || arguments.word.is_some(), width),
-        (None, None) => overview(&entries),
+    let text = match terminal.size() {
+        Some(_) => screen::list(what, &entries, arguments.all || arguments.word.is_some(), width),
+        None => overview(&entries),
     };
     terminal.result(&text)?;
     Ok(Exit::Done)
@@ -119,17 +114,6 @@ pub(crate) fn entries(catalogue: Catalogue) -> Vec<ListEntry> {
 fn overview(entries: &[ListEntry]) -> String {
     let width = entries.iter().map(|entry| entry.id.chars().count()).max().unwrap_or(0);
     entries.iter().map(|entry| format!("{:<width$}  {}\n", entry.id, entry.sentence)).collect()
-}
-
-fn explain(entries: &[ListEntry], one: &str, id: &str) -> Result<String, CommandError> {
-    let entry = find(entries, one, id)?;
-    Ok(format!("{}\n{}", entry.id, entry.details()))
-}
-
-fn find<'a>(entries: &'a [ListEntry], one: &str, id: &str) -> Result<&'a ListEntry, CommandError> {
-    entries.iter().find(|entry| entry.id.eq_ignore_ascii_case(id)).ok_or_else(|| {
-        CommandError::Message(format!("there is no {one} {id}; `rcsim list {one}s --all` lists them"))
-    })
 }
 
 fn scenarios() -> Vec<ListEntry> {

@@ -5,13 +5,15 @@ mod output;
 mod ports_file;
 mod watchdog;
 
+use std::collections::BTreeSet;
 use std::io::{self, BufRead};
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::atomic::Ordering;
 use std::sync::mpsc::{Receiver, TryRecvError, sync_channel};
 
 use rcsim::Simulation;
-use rcsim_gateway::{Gateway, Pace, Warning};
+use rcsim::internal::Internals;
+use rcsim_gateway::{Gateway, OpenOptions, Pace, Warning};
 use rcsim_observe::{Event, FaultLedger, Record, Verdict};
 use rcsim_report::attributions::attributions_json;
 use rcsim_report::escape::in_line;
@@ -118,6 +120,27 @@ pub(crate) fn serve(arguments: &ServeArguments, terminal: &Terminal) -> Result<E
     Ok(Exit::Judged(verdict))
 }
 
+/// Adds the new faults, and renews those that these events name. A session may have had thousands of faults, so the cost
+/// must not grow with their number.
+fn update_faults(simulation: &Simulation, faults: &mut Vec<FaultLedger>, records: &[Record]) {
+    let world = simulation.world();
+    let known = faults.len();
+    faults.extend((known..world.fault_ledger_count()).filter_map(|number| world.ledger(number)));
+
+    let named = records.iter().filter_map(|record| match record.event {
+        Event::FaultStarted { fault }
+        | Event::FaultEnded { fault }
+        | Event::ProgramAsked { fault }
+        | Event::ProgramEnded { fault, .. } => Some(fault as usize),
+        _ => None,
+    });
+    for number in named.filter(|number| *number < known).collect::<BTreeSet<usize>>() {
+        if let Some(ledger) = world.ledger(number) {
+            faults[number] = ledger;
+        }
+    }
+}
+
 /// Opens the ports of the cluster, with the speed and the date that the user has chosen.
 fn open(arguments: &ServeArguments, scenario: &Scenario, seed: u64) -> Result<Gateway, CommandError> {
     let mut pace = Pace::times(arguments.speed);
@@ -128,11 +151,8 @@ fn open(arguments: &ServeArguments, scenario: &Scenario, seed: u64) -> Result<Ga
     }
     file_limit::raise();
     let first = SocketAddr::new(arguments.bind, arguments.port);
-    let opened = match arguments.announce.clone() {
-        Some(announcement) => Gateway::open_announcing(scenario, seed, first, announcement, pace),
-        None => Gateway::open_at(scenario, seed, first, pace),
-    };
-    let mut gateway = opened.map_err(because)?;
+    let options = OpenOptions { announcement: arguments.announce.clone(), ..OpenOptions::at(first, pace) };
+    let mut gateway = Gateway::open_with(scenario, seed, options).map_err(because)?;
     if arguments.bus {
         gateway = gateway.with_bus().map_err(because)?;
     }
@@ -259,7 +279,7 @@ fn print_new(
     if let Some(level) = level
         && !news.is_empty()
     {
-        simulation.update_faults(&mut printed.faults, &news);
+        update_faults(simulation, &mut printed.faults, &news);
         let names = simulation.names();
         let faults = &printed.faults;
         if output.is_json {

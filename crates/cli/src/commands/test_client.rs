@@ -10,7 +10,7 @@ use rcsim::binaries::Servers;
 use rcsim_client_suite::report::{Report, Verdict as SuiteVerdict};
 use rcsim_client_suite::shipped::ADAPTERS;
 use rcsim_client_suite::{ExpectedFailures, OpenCluster, Results, Selection, Suite, SuiteError, Test};
-use rcsim_gateway::{Gateway, Pace, Situation};
+use rcsim_gateway::{Gateway, OpenOptions, Pace, Situation};
 use rcsim_observe::Verdict;
 use rcsim_report::{shell, wrap};
 use rcsim_scenario::Scenario;
@@ -56,7 +56,7 @@ pub(crate) fn test_client(
     let ran = match &arguments.server {
         None => {
             let open = |scenario: &Scenario, first, pace| {
-                Gateway::open_at(scenario, seed, first, pace).map_err(|it| it.to_string())
+                Gateway::open_with(scenario, seed, OpenOptions::at(first, pace)).map_err(|it| it.to_string())
             };
             let servers = format!("rcsim's model of {}", scenario.cluster.version.name());
             run(arguments, &scenario, &open, terminal).map(|results| (results, servers))
@@ -143,8 +143,10 @@ fn run_with_binary(
     let start = Arc::new(move |scenario: &Scenario, seed| {
         Simulation::from_scenario_with(scenario, seed, &all).map_err(|error| error.to_string())
     });
-    let open =
-        |scenario: &Scenario, first, pace| Gateway::open_with(scenario, seed, first, pace, start.clone());
+    let open = |scenario: &Scenario, first, pace| {
+        let options = OpenOptions { starter: Some(start.clone()), ..OpenOptions::at(first, pace) };
+        Gateway::open_with(scenario, seed, options).map_err(|it| it.to_string())
+    };
     let results = run(arguments, scenario, &open, terminal)?;
     Ok((results, format!("the binary of {} {}", identity.product, identity.release)))
 }

@@ -344,7 +344,7 @@ impl From<KnownWeaknessMode> for KnownWeaknesses {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub(crate) enum RunFormat {
     #[default]
-    #[value(name = "text", alias = "human")]
+    #[value(name = "text")]
     Human,
     Json,
     Ndjson,
@@ -356,7 +356,7 @@ pub(crate) enum RunFormat {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub(crate) enum CheckFormat {
     #[default]
-    #[value(name = "text", alias = "human")]
+    #[value(name = "text")]
     Human,
     Json,
     Junit,
@@ -422,14 +422,11 @@ pub(crate) struct ComposeArguments {
 pub(crate) struct CheckArguments {
     /// Scenario or compose files, folders with .json files, `-` for standard input, or names from `rcsim list
     /// scenarios`
-    #[arg(required_unless_present = "explain")]
+    #[arg(required = true)]
     pub(crate) paths: Vec<PathBuf>,
     /// The output format: one line per file, one JSON object, a JUnit file, or GitHub annotations
     #[arg(long, value_enum, default_value_t)]
     pub(crate) format: CheckFormat,
-    /// An older way to write `rcsim lookup CODE`
-    #[arg(long, value_name = "CODE")]
-    pub(crate) explain: Option<String>,
 }
 
 #[derive(Clone, Debug, Args)]

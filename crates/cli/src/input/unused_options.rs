@@ -34,7 +34,6 @@ fn why_unused(command: &CliCommand, option: &str) -> Option<&'static str> {
             "here: only a named safeguard with --format text gets a shrunk scenario"
         }
         (Bugs(it), "seeds" | "jobs") if it.server.is_none() => "without --server",
-        (Check(it), "format") if it.explain.is_some() => "with --explain",
         (Doctor(it), "format") if it.collect => "with --collect",
         (List(it), "all") if it.what.is_none() => "without the name of a list",
         (Learn(it), _) if it.lesson.is_none() => "without a lesson",

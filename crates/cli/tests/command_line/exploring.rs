@@ -172,20 +172,6 @@ fn a_swarm_leaves_families_out_and_each_seed_can_be_shown_again() {
     assert!(quiet.code == 2 && quiet.stderr.contains("add a `nemesis`"), "{}", quiet.stderr);
 }
 
-#[test]
-#[ignore = "slow"]
-fn guided_runs_plain_seeds() {
-    let guided = free_path("guided");
-    let plain = free_path("unguided");
-    let told = explore_text(FAMILIES, &["--seeds", "5", "--guided", "--out", path(&guided)]);
-    assert!(told.stderr.contains("--guided is deprecated and runs plain seeds"), "{}", told.stderr);
-    let expected = explore_text(FAMILIES, &["--seeds", "5", "--out", path(&plain)]);
-    assert_eq!(
-        (told.code, told.stdout, contents(&guided)),
-        (expected.code, expected.stdout, contents(&plain))
-    );
-}
-
 /// A copy of a folder that the guided search wrote, as if with this version. Plan 31 fails, and so do three plans that
 /// were derived from it.
 fn guided_folder(name: &str) -> PathBuf {

@@ -99,7 +99,7 @@ fn what_does_not_exist_is_2() {
         &["plan"],
         &["check"],
         &["list", "no-such-catalogue"],
-        &["list", "events", "--explain", "no-such-event"],
+        &["list", "events", "no-such-event"],
     ] {
         let ended = rcsim(arguments);
         assert_eq!(ended.code, 2, "{arguments:?}: {}{}", ended.stdout, ended.stderr);

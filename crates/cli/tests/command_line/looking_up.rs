@@ -27,7 +27,7 @@ fn check_tells_every_file_and_fails_if_one_is_wrong() {
     assert_eq!(states, ["ok", "error"]);
     assert!(ended.stderr.contains("until"), "{}", ended.stderr);
     let code = ended.stderr.split(['[', ']']).nth(1).expect("an error has a code");
-    let explained = rcsim(&["check", "--explain", code]);
+    let explained = rcsim(&["lookup", code]);
     assert!(explained.code == 0 && explained.stdout.starts_with(code), "{}", explained.stdout);
 }
 
@@ -150,7 +150,7 @@ fn every_catalogue_lists_and_explains_its_entries() {
             "{}",
             listed.stdout
         );
-        let explained = rcsim(&["list", catalogue, "--explain", entry]);
+        let explained = rcsim(&["lookup", entry]);
         assert_eq!(explained.code, 0, "{}", explained.stderr);
         assert!(
             explained.stdout.starts_with(entry) && explained.stdout.lines().count() >= 2,
@@ -252,7 +252,7 @@ fn help_has_the_usual_options_first_and_the_others_under_headings() {
         "--help",
     ];
     let positions = parts.map(|part| help.find(part).expect(part));
-    assert!(positions.is_sorted() && !help.contains("--guided"), "{help}");
+    assert!(positions.is_sorted(), "{help}");
     assert!(!rcsim(&["learn", "--help"]).stdout.contains("--profile"));
 }
 

@@ -6,8 +6,8 @@ use serde_json::Value;
 
 use crate::binary::{CommandOutput, empty_folder, path, rcsim};
 
-const REFERENCE: [&str; 3] = ["python3", "-B", "crates/tools/client-suite/tests/reference/adapter.py"];
-const DEFECTS: &str = include_str!("../../../tools/client-suite/tests/reference/defects.txt");
+const REFERENCE: [&str; 3] = ["python3", "-B", "crates/client-suite/tests/reference/adapter.py"];
+const DEFECTS: &str = include_str!("../../../client-suite/tests/reference/defects.txt");
 /// Whether a defect gets advice. Only the usual cause of a check does.
 const ADVICE: [(&str, bool); 3] = [
     ("reuses-after-timeout", true),

@@ -9,7 +9,7 @@ fn no_output_has_a_secret_that_an_error_quotes() {
     let folder = workplace("suite-secrets");
     let script = format!(
         r#"export TOKEN='<hush&"hush">'
-        for format in human junit github; do
+        for format in text junit github; do
             rcsim test --env TOKEN --shard 1/99 --format $format --out x.$format --html x.$format.html \
                 -- {SHOP} logs_its_token >x.$format.txt 2>&1 || grep -q 'connecting with \*\*\*' x.$format.txt
         done

@@ -86,7 +86,7 @@ fn errors_show_what_was_typed() {
         &["run", "lessons/hello", "--set", HOSTILE],
         &["run", "lessons/hello", "--set", &format!("name.{HOSTILE}=1")],
         &["explain", "lessons/hello", "--finding", HOSTILE],
-        &["list", "events", "--explain", HOSTILE],
+        &["list", "events", HOSTILE],
         &[HOSTILE],
     ] {
         let ended = rcsim(arguments);

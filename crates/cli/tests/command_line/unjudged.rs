@@ -23,7 +23,7 @@ fn explore(scenario: &str, arguments: &[&str]) -> CommandOutput {
 #[test]
 fn every_format_says_once_that_recovery_was_not_judged() {
     for (format, words) in [
-        ("human", "\n  not judged  "),
+        ("text", "\n  not judged  "),
         ("json", UNJUDGED),
         ("github", UNJUDGED),
         ("junit", "\n  not judged  "),
@@ -150,7 +150,7 @@ fn the_judgement_is_no_event() {
     let records = run_text(SHORT, &["--format", "ndjson"]).stdout;
     assert!(!records.contains(r#""event":"judged""#));
     assert!(!run_text(SHORT, &["-vv"]).stdout.contains("the run ends"));
-    assert_eq!(rcsim(&["list", "events", "--explain", "judged"]).code, 2);
+    assert_eq!(rcsim(&["list", "events", "judged"]).code, 2);
     assert_eq!(rcsim_reading(SHORT, &["explain", "-", "--event", "judged"]).code, 2);
     assert_eq!(run_text(r#"{ "name": "x", "expect": [{ "never": "judged" }] }"#, &[]).code, 2);
     assert!(!explore(SHORT, &["--format", "json"]).stdout.contains("\"judged\""));

@@ -1,5 +1,6 @@
 //! Tests of how orders are parsed and printed.
 
+use rcsim::internal::Internals;
 use rcsim_scenario::{ActionKind, Span, State};
 
 use super::*;

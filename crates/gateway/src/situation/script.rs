@@ -1,5 +1,6 @@
 //! The means to write a situation: the nodes that play a part, and the orders that depend on them.
 
+use rcsim::internal::Internals;
 use rcsim_observe::summary::NodeSummary;
 use rcsim_observe::{EventKind, NodeStatus, WorldView};
 use rcsim_protocol::{Settings, Slot, SlotSet, key_slot};
@@ -48,7 +49,7 @@ impl Script {
         }
         let world = simulation.look();
         let place = simulation.place(&master).map_err(|error| error.to_string())?;
-        let endpoint = gateway.ports.announcement().endpoint(simulation.address_of(place).port());
+        let endpoint = gateway.ports.announcement().endpoint(simulation.world().address_of(place).port());
         let view = world.node(place);
         let settings = view.ok_or(format!("the settings of {master} are not known"))?.settings().clone();
         let new_node = gateway.next_node_names().next().expect("numbers do not run out");

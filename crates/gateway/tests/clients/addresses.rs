@@ -3,7 +3,7 @@
 
 use std::io::ErrorKind::ConnectionRefused;
 
-use rcsim_gateway::{Gateway, GatewayError, Pace};
+use rcsim_gateway::{Gateway, GatewayError, OpenOptions, Pace};
 use rcsim_scenario::{Action, Address, DiskContents, Span, Target};
 
 use super::stage::{Stage, assert_connect};
@@ -167,7 +167,9 @@ fn a_scenario_may_announce_localhost_or_no_endpoint() {
 fn clients_are_sent_to_announced_addresses_while_the_real_ports_stay() {
     let first = "127.0.0.1:0".parse().expect("an address");
     let announcement = "192.0.2.7:60000".parse().expect("it is valid");
-    let gateway = Gateway::open_announcing(&scenario(), 7, first, announcement, Pace::on_demand());
+    let options =
+        OpenOptions { announcement: Some(announcement), ..OpenOptions::at(first, Pace::on_demand()) };
+    let gateway = Gateway::open_with(&scenario(), 7, options);
     let stage = Stage(gateway.and_then(Gateway::into_background).expect("ports are free"));
     let real = stage.0.addresses();
     assert_eq!(stage.client("n1").ask("GET a"), "-MOVED 15495 192.0.2.7:60002");

@@ -32,7 +32,6 @@ impl<S> CaseStrategy<S> {
 }
 
 /// Whether the variable `RCSIM_CASE` replaces all generated cases.
-#[doc(hidden)]
 pub fn has_saved_case() -> bool {
     std::env::var_os(CASE_VARIABLE).is_some()
 }

@@ -10,8 +10,9 @@ use rcsim_protocol::Rule;
 use rcsim_runner::Options;
 use rcsim_scenario::{Count, LostWrites};
 
+use super::case_tree::has_saved_case;
 use super::closing_words::announce;
-use super::{Case, Coverage, Covered, has_saved_case, repeatable};
+use super::{Case, Coverage, Covered, repeatable};
 use crate::failure::UsedServers;
 use crate::invariants::{Invariants, Violation};
 use crate::{ClusterView, Failure};

@@ -11,23 +11,20 @@ const NODE_TIMEOUT: &str = "cluster-node-timeout";
 const ELECTION_MS: u64 = 2_000;
 const FIRST_RETRANSMISSION_MS: u64 = 200;
 
-impl Simulation {
-    /// For `rcsim-tokio`: the scenario's `until`, or later if a request has triggered a fault. Once that time has come,
-    /// requests trigger only the entries that must fire.
-    #[doc(hidden)]
-    pub fn settle_end_of_faults(&mut self) -> Span {
-        let scenario = self.run.world().scenario();
-        let end = |entry: &Entry| {
-            entry.when.request()?;
-            let start_ns = self.faults().iter().find(|it| it.id == entry.id)?.first_start_ns()?;
-            Some(Span::from_millis(start_ns / 1_000_000 + felt_ms(entry, scenario) + QUIET_MS))
-        };
-        let end = scenario.timeline.iter().filter_map(end).fold(scenario.until, Span::max);
-        if end <= self.now() {
-            self.run.world_mut().cancel_optional_waiters();
-        }
-        end
+/// The scenario's `until`, or later if a request has triggered a fault. Once that time has come, requests trigger only
+/// the entries that must fire.
+pub fn settle_end_of_faults(cluster: &mut Simulation) -> Span {
+    let scenario = cluster.run.world().scenario();
+    let end = |entry: &Entry| {
+        entry.when.request()?;
+        let start_ns = cluster.faults().iter().find(|it| it.id == entry.id)?.first_start_ns()?;
+        Some(Span::from_millis(start_ns / 1_000_000 + felt_ms(entry, scenario) + QUIET_MS))
+    };
+    let end = scenario.timeline.iter().filter_map(end).fold(scenario.until, Span::max);
+    if end <= cluster.now() {
+        cluster.run.world_mut().cancel_optional_waiters();
     }
+    end
 }
 
 /// The time in which a silent master is replaced. The ping that times out may be sent half a node timeout late, and the

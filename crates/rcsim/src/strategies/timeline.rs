@@ -145,8 +145,7 @@ fn timelines_of(
 }
 
 impl Timeline {
-    /// For `rcsim-tokio`: some faults outlast the node timeout, never end, or wait for a request.
-    #[doc(hidden)]
+    /// The timeline for a test of an application: some faults outlast the node timeout, never end, or wait for a request.
     #[must_use]
     pub fn for_applications(self) -> Timeline {
         Timeline { style: Style::ForApplications, ..self }

@@ -105,7 +105,7 @@ pub enum Effect {
     Exit(ExitCause),
 }
 
-/// A change of a key, with what the released [`KeyWrite`] has no field for.
+/// A change of a key, with a digest that shows whether the value is new.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct WrittenKey {
     /// The change.

@@ -37,10 +37,8 @@ pub struct Application {
     /// The paths of the files that a program has written, and that were not kept.
     pub discarded_files: Vec<String>,
     /// The record of its requests. Its type is internal.
-    #[doc(hidden)]
     pub requests: RequestLog,
     /// The lines that the reporter of `rcsim test` has written in a test runner, each after its virtual time in ns.
-    #[doc(hidden)]
     pub test_report: Vec<(u64, Vec<u8>)>,
 }
 

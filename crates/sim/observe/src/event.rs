@@ -63,12 +63,6 @@ macro_rules! declare {
                     EventKind::Judged => Topic::Process,
                 }
             }
-
-            /// The former name of [`EventKind::topic`].
-            #[deprecated(note = "use `topic`")]
-            pub const fn room(self) -> Topic {
-                self.topic()
-            }
         }
 
         impl Event {

@@ -157,7 +157,7 @@ pub struct CompetingElections {
 }
 
 impl CompetingElections {
-    #[doc(hidden)]
+    /// The elections of this many shards, between these times in ns.
     pub const fn new(shards: u64, first_ns: u64, last_ns: u64) -> CompetingElections {
         CompetingElections { shards, first_ns, last_ns }
     }

@@ -140,7 +140,6 @@ pub trait WorldView {
         false
     }
     /// Whether a fault has reset the connections from one host to another, and refuses new ones.
-    #[doc(hidden)]
     fn is_path_rejected(&self, _from: u32, _to: u32) -> bool {
         false
     }
@@ -333,13 +332,11 @@ pub trait NodeView {
     fn peer(&self, node: NodeIx) -> Option<PeerView>;
     /// The flags of each node in its table that has slots. This and the next two methods are much faster than
     /// [`NodeView::peer`] for each node.
-    #[doc(hidden)]
     fn slot_owner_flags(&self) -> Vec<NodeFlags> {
         let peers = self.table().into_iter().filter_map(|node| self.peer(node));
         peers.filter(|seen| !seen.slots.is_empty()).map(|seen| seen.flags).collect()
     }
     /// Calls `visit` for each master with slots in its table, with its config epoch, in no particular order.
-    #[doc(hidden)]
     fn visit_masters_with_slots(&self, visit: &mut dyn FnMut(NodeIx, Epoch, &SlotSet)) {
         for (node, seen) in self.table().into_iter().filter_map(|node| Some((node, self.peer(node)?))) {
             if seen.flags.any(NodeFlags::MASTER) && !seen.slots.is_empty() {
@@ -348,7 +345,6 @@ pub trait NodeView {
         }
     }
     /// The nodes that have this master in its table, in no particular order.
-    #[doc(hidden)]
     fn replicas_of(&self, master: NodeIx) -> Vec<NodeIx> {
         let follows = |node: &NodeIx| self.peer(*node).is_some_and(|seen| seen.master == Some(master));
         self.table().into_iter().filter(follows).collect()

@@ -65,7 +65,6 @@ impl Command {
     }
 
     /// Makes it count as at least this many bytes in [`Command::resp_len`], for the bulk that it stands for.
-    #[doc(hidden)]
     pub fn padded_to(mut self, bytes: u64) -> Command {
         if bytes > self.resp_len() {
             Arc::make_mut(&mut self.0)[..TABLE].copy_from_slice(&bytes.to_le_bytes());

@@ -21,6 +21,7 @@
 //! | `snapshots` | reproduces the state of a run at given moments |
 //! | `lesson` | a run with stops at which the reader inspects the cluster |
 //! | [`RunReplay`] | repeats a run to show its messages, or the state at some time |
+//! | [`SteeredRun`] | a run that its caller controls step by step |
 //! | `program` | runs an additional program in a scenario |
 //! | `repair` | tries repairs on forks of a run that ends with a broken cluster |
 //! | `advice` | tries changes of a scenario that has lost writes or keys |
@@ -47,6 +48,7 @@ mod repair;
 mod replay;
 mod run;
 mod snapshots;
+mod steered_run;
 mod story;
 mod verdict;
 
@@ -76,6 +78,7 @@ pub use run::{
     run_with_transcript,
 };
 pub use snapshots::{snapshot_at, snapshot_at_with_servers};
+pub use steered_run::SteeredRun;
 pub use verdict::{Excuse, excuse, require_judged};
 
 /// The names of events, findings and known weaknesses that a scenario may use.

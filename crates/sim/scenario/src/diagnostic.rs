@@ -53,24 +53,26 @@ pub struct Diagnostic {
     also: Vec<(TextRange, String)>,
 }
 
-// For the readers of files. `rcsim` re-exports the type, but not as something to build.
-#[doc(hidden)]
 impl Diagnostic {
+    /// Sets the JSON pointer of the value that it is about.
     pub fn at(&mut self, pointer: &str) -> &mut Diagnostic {
         pointer.clone_into(&mut self.pointer);
         self
     }
 
+    /// Sets the words beside the marked text.
     pub fn label(&mut self, label: impl Into<String>) -> &mut Diagnostic {
         self.label = Some(label.into());
         self
     }
 
+    /// Says what to do about it.
     pub fn help(&mut self, help: impl Into<String>) -> &mut Diagnostic {
         self.help = Some(help.into());
         self
     }
 
+    /// Gives the reason.
     pub fn note(&mut self, note: impl Into<String>) -> &mut Diagnostic {
         self.note = Some(note.into());
         self
@@ -253,13 +255,13 @@ impl Diagnostics {
     }
 }
 
-// For the readers of files, here and in `rcsim-import`; no part of the stable API.
-#[doc(hidden)]
 impl Diagnostics {
+    /// An empty list for these texts.
     pub fn new(sources: Vec<SourceText>) -> Diagnostics {
         Diagnostics { sources, list: Vec::new(), dropped: None }
     }
 
+    /// Adds an error, which the caller can complete.
     pub fn error(&mut self, code: Code, place: TextRange, message: String) -> &mut Diagnostic {
         self.push(Severity::Error, code, place, message)
     }

@@ -55,12 +55,12 @@ impl Test {
         })?;
         let case = self.first_case()?;
         let search = match SavedFinding::of(&case.scenario) {
-            Some(saved) if strategies::has_saved_case() => {
+            Some(saved) if rcsim::internal::has_saved_case() => {
                 let calm = Case { scenario: saved.without_faults().clone(), seed: case.seed };
                 saved.into_search(&self.run_calm(calm, body)?.summary, self.backend())
             }
             // The variable may also name a case that `check` has saved.
-            _ if strategies::has_saved_case() => return self.check_cases(body),
+            _ if rcsim::internal::has_saved_case() => return self.check_cases(body),
             _ => self.plan(case.clone(), body)?,
         };
         let mut runner =
@@ -74,8 +74,11 @@ impl Test {
     /// The case without faults, or the saved one.
     fn first_case(&self) -> Result<Case> {
         let strategy = self.strategy.clone()?;
-        let strategy =
-            if strategies::has_saved_case() { strategies::repeatable(strategy).boxed() } else { strategy };
+        let strategy = if rcsim::internal::has_saved_case() {
+            strategies::repeatable(strategy).boxed()
+        } else {
+            strategy
+        };
         Ok(strategy.new_tree(&mut self.runner()).map_err(not_judged)?.current())
     }
 
@@ -156,7 +159,7 @@ fn conclude(mut report: Report<'_>, outline: &Outline) -> Result {
         for finding in &mut report.findings {
             let case = rcsim::parse(&finding.failure.scenario)?;
             let name = finding.file_name.trim_end_matches(".json");
-            finding.command = strategies::save_case(&case, name).unwrap_or_else(|why| why);
+            finding.command = rcsim::internal::save_case(&case, name).unwrap_or_else(|why| why);
         }
     }
     let (verdict, reason) = report.verdict();

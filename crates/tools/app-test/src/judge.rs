@@ -24,6 +24,7 @@ mod errors;
 mod expiries;
 mod facts;
 mod finding;
+mod former_ids;
 mod key_lives;
 mod losses;
 mod messages;

@@ -44,6 +44,7 @@ mod repair_scenario;
 mod report;
 mod risks;
 mod section;
+mod simulated_cluster;
 mod step;
 mod summary;
 mod trial;

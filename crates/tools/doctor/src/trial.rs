@@ -2,8 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use rcsim::Simulation;
-use rcsim::prelude::Program;
+use rcsim_client::Program;
 use rcsim_observe::{Event, Place, WorldView};
 use rcsim_protocol::{Command, Reply, Slot, SlotSet};
 use rcsim_report::shell::posix;
@@ -14,6 +13,7 @@ use crate::cluster_state::ClusterState;
 use crate::end_state::{EndState, Fate, fates};
 use crate::keys::{Data, Sample};
 use crate::recorded_scenario::{endpoints, scenario, settling_time};
+use crate::simulated_cluster::SimulatedCluster;
 use crate::step::{Call, Step};
 
 /// Time for the faults of the scenario to begin, and for its restarts to end.
@@ -46,7 +46,7 @@ pub(crate) struct RepairTrial<'a> {
     state: &'a ClusterState,
     samples: &'a [Sample],
     pub(crate) case: Case,
-    cluster: Simulation,
+    cluster: SimulatedCluster,
 }
 
 impl<'a> RepairTrial<'a> {
@@ -61,7 +61,7 @@ impl<'a> RepairTrial<'a> {
         if case.has_databases(state) {
             scenario.cluster.settings.push(("cluster-databases".to_owned(), "2".to_owned()));
         }
-        let cluster = Simulation::from_scenario(&scenario, seed).reporting_panics(false);
+        let cluster = SimulatedCluster::start(&scenario, seed);
         let mut trial = RepairTrial { state, samples, case, cluster };
         trial.cluster.run_for(START);
         for node in 0..state.nodes.len() {
@@ -147,7 +147,7 @@ impl<'a> RepairTrial<'a> {
                 let line = format!("--cluster {}", posix::command(&words));
                 let typed = ["yes"; 3];
                 let typed = if confirms { &typed[..] } else { &[] };
-                self.cluster.cli_typing(&line, typed, MANAGER_LIMIT).expect("the line is quoted");
+                self.cluster.run_redis_cli(&line, typed, MANAGER_LIMIT);
             }
         }
     }
@@ -193,11 +193,11 @@ impl<'a> RepairTrial<'a> {
                 0
             })
         });
-        self.cluster.run_program("redis-cli", program, MANAGER_LIMIT);
+        self.cluster.run_program(program, MANAGER_LIMIT);
     }
 
     fn command(&mut self, node: usize, words: impl IntoIterator<Item = impl AsRef<str>>) {
-        self.cluster.command(self.state.name(node), words).expect("the node is in the scenario");
+        self.cluster.command(self.state.name(node), words);
     }
 
     fn in_database_of<const N: usize>(&mut self, sample: &Sample, node: usize, words: [&str; N]) {
@@ -219,8 +219,7 @@ impl<'a> RepairTrial<'a> {
         }
         let list = ["EVAL_RO", "redis.call('SELECT', 1) return redis.call('KEYS', '*')", "0"];
         for node in 0..self.state.nodes.len() {
-            let reply =
-                self.cluster.command(self.state.name(node), list).expect("the node is in the scenario");
+            let reply = self.cluster.command(self.state.name(node), list);
             let Some(Reply::Array(items)) = reply else { continue };
             for item in items.iter() {
                 if let Reply::Bulk(key) = item {
@@ -234,8 +233,8 @@ impl<'a> RepairTrial<'a> {
     fn start_node(&mut self, node: usize) {
         let has_process = |world: &dyn WorldView| world.node(Place(node as u32)).is_some();
         if !has_process(&self.cluster.look()) {
-            self.cluster.restart(self.state.name(node)).expect("the node is in the scenario");
-            self.cluster.run_until(INTERVAL, has_process);
+            self.cluster.restart(self.state.name(node));
+            self.cluster.run_until(INTERVAL, &has_process);
             self.load_keys(node);
         }
     }
@@ -258,7 +257,7 @@ impl<'a> RepairTrial<'a> {
         let mut whole_after = None;
         while self.cluster.now() - start < settling_time(self.state) && calm_looks < CALM_LOOKS {
             self.cluster.run_for(INTERVAL);
-            let is_whole = WHOLE.iter().all(|state| self.cluster.holds(*state).is_ok())
+            let is_whole = WHOLE.iter().all(|state| self.cluster.holds(*state))
                 && EndState::of(self.state, &self.cluster.look()).is_repaired();
             calm_looks = if is_whole { calm_looks + 1 } else { 0 };
             whole_after = if is_whole { whole_after.or(Some(self.cluster.now() - start)) } else { None };

@@ -16,18 +16,8 @@ use crate::seeds::{Seeds, SeedsError, Shard};
 use crate::stored::{AsText, INVALID, OrDefault, decode};
 use crate::sweep::{Method, Sweep};
 
-/// The version of the file format.
-const FORMAT: u64 = 1;
-/// The version for a sweep with server binaries. Earlier releases refuse it; they would resume the sweep with the model.
-const FORMAT_WITH_BINARIES: u64 = 2;
-/// The version for a sweep with `--require-judged`, which earlier releases would resume without that option.
-const FORMAT_REQUIRING_JUDGED: u64 = 3;
-/// The version for a gate, which earlier releases would resume without its base.
-const FORMAT_OF_GATE: u64 = 4;
-/// The version for a gate with `--require-same`.
-const FORMAT_REQUIRING_SAME: u64 = 5;
-/// The version for a sweep with `--until`, whose runs earlier releases would not end there.
-const FORMAT_WITH_UNTIL: u64 = 6;
+/// The version of the file format. Those before it only lack keys, which are optional.
+const FORMAT: u64 = 6;
 
 /// The definition of a sweep.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -123,23 +113,18 @@ impl SweepDefinition {
             "known-weaknesses": word(self.known_weaknesses),
         });
         if !self.binaries.is_empty() {
-            value["format"] = FORMAT_WITH_BINARIES.into();
             value["binaries"] = BinaryRecord::list_to_json(&self.binaries);
         }
         if self.requires_judged {
-            value["format"] = FORMAT_REQUIRING_JUDGED.into();
             value["require-judged"] = true.into();
         }
         if self.is_gate() {
-            value["format"] = FORMAT_OF_GATE.into();
             value["baseline"] = BinaryRecord::list_to_json(&self.baseline);
         }
         if self.requires_same {
-            value["format"] = FORMAT_REQUIRING_SAME.into();
             value["require-same"] = true.into();
         }
         if let Some(until_ns) = self.until_ns {
-            value["format"] = FORMAT_WITH_UNTIL.into();
             value["until-ns"] = until_ns.into();
         }
         format!("{:#}", outgoing::json_definition(value))
@@ -150,7 +135,7 @@ impl SweepDefinition {
         let path = folder.join("sweep.json");
         let value: Value = serde_json::from_str(sweep).map_err(|error| damaged(&path, &error.to_string()))?;
         let version = value["rcsim"].as_str().unwrap_or("?").to_owned();
-        if !value["format"].as_u64().is_some_and(|format| (FORMAT..=FORMAT_WITH_UNTIL).contains(&format)) {
+        if !value["format"].as_u64().is_some_and(|format| (1..=FORMAT).contains(&format)) {
             return Err(FolderError::OtherFormat { path: folder.to_owned(), version });
         }
         let parsed = rcsim_scenario::parse(scenario, "scenario.json", &rcsim_runner::vocabulary());
@@ -248,19 +233,14 @@ mod tests {
     }
 
     #[test]
-    fn only_a_sweep_that_earlier_releases_would_misread_has_a_new_format() {
+    fn the_optional_keys_of_a_sweep_are_read_back() {
         let (mut definition, _) = testing::swept(&[1]);
-        assert!(
-            definition.to_json().contains(r#""format": 1"#) && !definition.to_json().contains("binaries")
-        );
+        assert!(!definition.to_json().contains("binaries"));
         definition.binaries.push(testing::binary_record('a'));
-        assert!(definition.to_json().contains(r#""format": 2"#));
         assert_eq!(read_back(&definition).map(|read| read.binaries), Ok(definition.binaries.clone()));
         definition.requires_judged = true;
-        assert!(definition.to_json().contains(r#""format": 3"#));
         assert_eq!(read_back(&definition).map(|read| read.requires_judged), Ok(true));
         definition.baseline.push(testing::binary_record('b'));
-        assert!(definition.to_json().contains(r#""format": 4"#));
         assert_eq!(read_back(&definition).map(|read| read.baseline), Ok(definition.baseline));
     }
 

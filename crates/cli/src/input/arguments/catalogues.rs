@@ -57,9 +57,6 @@ pub(crate) struct ListArguments {
     /// Show all entries. Without it, a terminal gets the most useful ones, and a pipe gets all
     #[arg(long)]
     pub(crate) all: bool,
-    /// An older way to write `rcsim lookup ID`
-    #[arg(long, value_name = "ID", requires = "what")]
-    pub(crate) explain: Option<String>,
     /// The output format: text, or one JSON array with all entries
     #[arg(long, value_enum, default_value_t)]
     pub(crate) format: TableFormat,
@@ -94,7 +91,7 @@ pub(crate) struct BugsArguments {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub(crate) enum TableFormat {
     #[default]
-    #[value(name = "text", alias = "human")]
+    #[value(name = "text")]
     Human,
     Json,
 }

@@ -7,10 +7,9 @@ use clap::{Arg, ArgAction, Command};
 
 const PROGRAM: &str = "Your program";
 const COMPOSE: &str = "Compose";
-const DEPRECATED: &str = "Deprecated";
 
 /// Each heading with the long names of its options, both in the order of the help.
-const HEADINGS: [(&str, &[&str]); 11] = [
+const HEADINGS: [(&str, &[&str]); 10] = [
     ("Scenario", &["set", "until", "swarm", "without"]),
     ("Output", &["format", "out", "force", "html", "trace", "history", "requests"]),
     ("Verdict", &["known-weaknesses", "require-judged", "twice"]),
@@ -20,7 +19,6 @@ const HEADINGS: [(&str, &[&str]); 11] = [
     ("Long sweeps", &["resume", "resume-if-same", "shard"]),
     ("Exhaustive search", &["exhaustive", "depth", "runs"]),
     (COMPOSE, &["file", "profile", "create", "cluster", "keep-passwords"]),
-    (DEPRECATED, &["guided", "explain"]),
     ("Global", &["verbose", "quiet", "color", "help"]),
 ];
 
@@ -53,12 +51,8 @@ fn sorted(mut command: Command) -> Command {
             let id = option.get_id().clone();
             let is_hidden = option.is_hide_set() || is_useless;
             // This also moves the option to the end, which puts the headings in order.
-            command = command.mut_arg(id, |it| {
-                it.help_heading(heading)
-                    .display_order(position)
-                    .hide(is_hidden)
-                    .hide_short_help(heading == DEPRECATED)
-            });
+            command =
+                command.mut_arg(id, |it| it.help_heading(heading).display_order(position).hide(is_hidden));
         }
     }
     command.mut_subcommands(sorted)

@@ -155,7 +155,7 @@ mod tests {
                 continue;
             }
             let format = command.get_arguments().find(|it| it.get_long() == Some("format")).expect(name);
-            for word in ["text", "human", "json"] {
+            for word in ["text", "json"] {
                 assert!(
                     format.get_possible_values().iter().any(|it| it.matches(word, false)),
                     "{name} {word}"

@@ -72,7 +72,7 @@ pub(crate) struct LogsArguments {
 pub(crate) enum LogsFormat {
     /// Text
     #[default]
-    #[value(name = "text", alias = "human")]
+    #[value(name = "text")]
     Human,
     /// One JSON object: nodes, clocks, logged events, inferred faults with their evidence, and open questions
     Json,

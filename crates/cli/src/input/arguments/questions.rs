@@ -96,7 +96,7 @@ pub(crate) struct GradeArguments {
 /// The output format of grades.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum GradeFormat {
-    #[value(name = "text", alias = "human")]
+    #[value(name = "text")]
     Human,
     Json,
     Csv,
@@ -171,7 +171,7 @@ pub(crate) enum StartDate {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub(crate) enum ServeFormat {
     #[default]
-    #[value(name = "text", alias = "human")]
+    #[value(name = "text")]
     Human,
     Json,
 }
@@ -180,7 +180,7 @@ pub(crate) enum ServeFormat {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub(crate) enum LessonFormat {
     #[default]
-    #[value(name = "text", alias = "human")]
+    #[value(name = "text")]
     Human,
     Markdown,
 }

@@ -158,14 +158,14 @@ pub(crate) struct ExploreArguments {
         value_parser = ServerChoice::parse_baseline,
         value_hint = clap::ValueHint::ExecutablePath,
         requires = "choices",
-        conflicts_with_all = ["exhaustive", "guided", "known_weaknesses", "words", "allow_exec", "port"]
+        conflicts_with_all = ["exhaustive", "known_weaknesses", "words", "allow_exec", "port"]
     )]
     pub(crate) baseline: Option<ServerChoice>,
     /// With --baseline: stop at the first confirmed regression
     #[arg(long, requires = "baseline")]
     pub(crate) fail_fast: bool,
     /// With --baseline: fail on any difference between the two builds, as for a refactoring
-    #[arg(long, requires = "baseline", conflicts_with_all = ["resume", "exhaustive", "guided", "known_weaknesses", "words", "allow_exec", "port"])]
+    #[arg(long, requires = "baseline", conflicts_with_all = ["resume", "exhaustive", "known_weaknesses", "words", "allow_exec", "port"])]
     pub(crate) require_same: bool,
     /// With --baseline: the number of smaller scenarios to try for each result; 0 switches shrinking off
     #[arg(long, value_name = "N", default_value_t = SHRINK_RUNS, requires = "baseline")]
@@ -189,11 +189,8 @@ pub(crate) struct ExploreArguments {
     /// Swarm testing: each seed uses a random subset of the scenario's random fault types
     #[arg(long, conflicts_with = "resume")]
     pub(crate) swarm: bool,
-    /// Deprecated: runs plain seeds; needs --out
-    #[arg(long, requires = "out", conflicts_with_all = ["swarm", "shard", "resume"])]
-    pub(crate) guided: bool,
     /// Instead of trying seeds, try the possible message orders of one election systematically
-    #[arg(long, conflicts_with_all = ["seeds", "swarm", "guided", "shard", "resume", "words", "allow_exec", "port"])]
+    #[arg(long, conflicts_with_all = ["seeds", "swarm", "shard", "resume", "words", "allow_exec", "port"])]
     pub(crate) exhaustive: bool,
     /// With --exhaustive: the maximum number of runs
     #[arg(long, value_name = "N", default_value = "100000", requires = "exhaustive")]
@@ -368,7 +365,7 @@ pub(crate) struct AblateArguments {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub(crate) enum ExploreFormat {
     #[default]
-    #[value(name = "text", alias = "human")]
+    #[value(name = "text")]
     Human,
     Json,
     Junit,
@@ -379,7 +376,7 @@ pub(crate) enum ExploreFormat {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub(crate) enum AblateFormat {
     #[default]
-    #[value(name = "text", alias = "human")]
+    #[value(name = "text")]
     Human,
     Table,
     Json,

@@ -88,7 +88,7 @@ pub(crate) struct Combination(pub(crate) Vec<&'static Situation>);
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub(crate) enum TestClientFormat {
     #[default]
-    #[value(name = "text", alias = "human")]
+    #[value(name = "text")]
     Human,
     Json,
     Junit,

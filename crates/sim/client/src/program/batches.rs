@@ -18,8 +18,7 @@ pub struct SkippedBatches {
 
 impl Program {
     /// Sets the time, in ns, at which each new wait for batches ends. To be called after [`Program::handle`], because
-    /// the released [`ProgramEffect`] cannot get a variant for it.
-    #[doc(hidden)]
+    /// only the caller knows how long the batches take.
     pub fn time_batches(&mut self, end_ns: &dyn Fn(SkippedBatches) -> u64, effects: &mut Vec<ProgramEffect>) {
         for (_, pending) in self.waiting.iter_mut() {
             if let PendingAnswer::Batches(batches) = *pending {

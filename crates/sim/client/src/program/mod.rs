@@ -273,13 +273,11 @@ impl Program {
     }
 
     /// Leaves a connection open whose `connect` was cancelled. The fingerprints of scripts with `timeout` depend on that.
-    #[doc(hidden)]
     pub fn keeping_unwanted_connections(self) -> Program {
         Program { closes_unwanted_connections: false, ..self }
     }
 
     /// Whether the program's function has captured variables, which the replay in a clone might change again.
-    #[doc(hidden)]
     pub fn captures_variables(&self) -> bool {
         self.captures_variables
     }
@@ -289,8 +287,7 @@ impl Program {
         self.next_conn
     }
 
-    /// What an audit has reported since the last call. The released [`ProgramEffect`] cannot get a variant for it.
-    #[doc(hidden)]
+    /// What an audit has reported since the last call.
     pub fn take_audit_reports(&mut self) -> Vec<AuditReport> {
         std::mem::take(&mut self.audit_reports)
     }

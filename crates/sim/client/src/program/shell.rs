@@ -143,7 +143,6 @@ impl Shell {
     }
 
     /// Starts, signals or looks for another process. Only the scripts of containers need this.
-    #[doc(hidden)]
     pub async fn ask_host(&self, request: HostRequest) -> ProcessState {
         match self.mailbox.wait_for(self.task, ProgramRequest::Host(request)).await {
             ProgramAnswer::Process(state) => state,
@@ -159,12 +158,6 @@ impl Shell {
     /// Prints to standard error, without adding a newline.
     pub fn print_error(&self, text: &str) {
         self.write(Outlet::Err, text);
-    }
-
-    /// The former name of [`Shell::print_error`].
-    #[deprecated(note = "use `print_error`")]
-    pub fn complain(&self, text: &str) {
-        self.print_error(text);
     }
 
     /// Waits as long as the round trips of these batches would take.
@@ -248,16 +241,6 @@ impl Connection {
             ProgramAnswer::Replied(reply) => reply,
             other => panic!("asked for a reply, got {other:?}"),
         }
-    }
-
-    /// The former name of [`Connection::next_reply`].
-    ///
-    /// # Errors
-    ///
-    /// As [`Connection::next_reply`].
-    #[deprecated(note = "use `next_reply`")]
-    pub async fn hear(&mut self) -> Result<Reply, ConnectionClosed> {
-        self.next_reply().await
     }
 }
 

@@ -21,7 +21,6 @@ pub struct TriedChange {
 
 impl TriedChange {
     /// The result with one seed.
-    #[doc(hidden)]
     pub fn new(
         overrides: Vec<(String, String)>,
         awaited_replicas: Option<u32>,
@@ -76,7 +75,7 @@ pub struct SlowerDisk {
 }
 
 impl SlowerDisk {
-    #[doc(hidden)]
+    /// The outage of a rerun with this time for an fsync, in ns.
     pub const fn new(fsync_ns: u64, outage: Option<TrialOutage>) -> SlowerDisk {
         SlowerDisk { fsync_ns, outage }
     }

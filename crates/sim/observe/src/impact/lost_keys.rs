@@ -57,7 +57,6 @@ pub struct DataLoss {
 
 impl DataLoss {
     /// One that has no keys yet.
-    #[doc(hidden)]
     pub fn new(at_ns: u64, master: Place, is_unserved: bool) -> DataLoss {
         DataLoss { at_ns, master, is_unserved, slots: SlotSet::empty(), count: KeyCount::default() }
     }

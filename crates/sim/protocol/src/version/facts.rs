@@ -161,7 +161,6 @@ impl Version {
 
     /// The version that a user means by `Valkey 9.1`, `redis:7.4.7` or `7.4`. Another release is none, even if a version
     /// stands in for it: results would carry a name that was not simulated.
-    #[doc(hidden)]
     pub fn typed(text: &str) -> Option<Version> {
         let text = text.trim().to_ascii_lowercase();
         let is_meant = |version: &Version| {

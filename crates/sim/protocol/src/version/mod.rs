@@ -66,7 +66,6 @@ impl Version {
 
     /// The version that stands in for a release which is not simulated, such as `redis-7.2` or `valkey:8.1.3`. Whoever
     /// uses it must tell the user, with [`Version::stand_in_warning`].
-    #[doc(hidden)]
     pub fn stand_in_for(text: &str) -> Option<Version> {
         use ServerFamily::{Redis, Valkey};
         const OTHER_SERIES: [(ServerFamily, (u32, u32)); 6] = [
@@ -91,13 +90,11 @@ impl Version {
     }
 
     /// [`Version::typed`], or else [`Version::stand_in_for`].
-    #[doc(hidden)]
     pub fn typed_or_stand_in(text: &str) -> Option<Version> {
         Version::typed(text).or_else(|| Version::stand_in_for(text))
     }
 
     /// What a user must know who has named a release that only has a stand-in.
-    #[doc(hidden)]
     pub fn stand_in_warning(text: &str) -> Option<String> {
         let (_, name, release) = Version::ALL[Version::stand_in_for(text)? as usize];
         Some(format!("there is no model of {text}: simulated nodes behave like {release} ({name})"))

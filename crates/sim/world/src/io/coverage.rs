@@ -9,7 +9,7 @@ use rcsim_protocol::Gather;
 #[derive(Clone, Debug)]
 pub(crate) struct Coverage {
     counts: [u64; EventKind::COUNT],
-    /// Made on request, because the stable API lends such a map.
+    /// Made on request, because the library lends such a map.
     by_name: OnceLock<BTreeMap<&'static str, u64>>,
 }
 

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
+use rcsim::internal::Internals;
 use rcsim::types::NodeStatus;
 use rcsim::{ExternalClient, Received};
 use rcsim_gateway::{Gateway, NodeActivity, Pace, Seeds, Situation, Step};
@@ -239,7 +240,8 @@ mod tests {
         // Whether the old master has heard of it at the moment of the promotion depends on the latencies.
         for seed in 1..=30 {
             let open: OpenCluster<'_> = &|scenario, address, pace| {
-                Gateway::open_at(scenario, seed, address, pace).map_err(|it| it.to_string())
+                Gateway::open_with(scenario, seed, rcsim_gateway::OpenOptions::at(address, pace))
+                    .map_err(|it| it.to_string())
             };
             let mut cluster = Cluster::open(&default_cluster(), open, Workload::PubSub).expect("a cluster");
             for order in promotion("n4") {

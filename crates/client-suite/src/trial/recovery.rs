@@ -29,8 +29,6 @@ impl Recovery {
 
 #[cfg(test)]
 mod tests {
-    use std::net::Ipv4Addr;
-
     use rcsim_gateway::{Gateway, Pace, Service, Situation, Step};
 
     use super::*;
@@ -38,8 +36,7 @@ mod tests {
 
     /// The steps of a situation, in all of which the cluster serves every slot.
     fn steps_of(name: &str) -> Vec<Step> {
-        let gateway =
-            Gateway::open_at(&default_cluster(), 1, (Ipv4Addr::LOCALHOST, 0).into(), Pace::times(1));
+        let gateway = Gateway::open(&default_cluster(), 1, 0, Pace::times(1));
         let mut gateway = gateway.expect("a cluster");
         gateway.order("until cluster-ok").expect("it serves all slots");
         gateway.order("until replicas-attached").expect("it has replicas");
