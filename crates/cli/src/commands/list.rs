@@ -10,7 +10,7 @@ use rcsim_protocol::{Change, Settings, Version};
 use rcsim_scenario::action_aliases;
 use serde_json::{Value, json};
 
-use crate::commands::{evidence, faults, lookup};
+use crate::commands::{evidence, faults};
 use crate::exit::{CommandError, Exit};
 use crate::input::arguments::{Catalogue, ListArguments, TableFormat};
 use crate::library;
@@ -292,28 +292,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_entry_has_a_sentence_on_one_line_and_can_be_explained() {
+    fn every_entry_has_a_sentence_on_one_line() {
         for entries in [scenarios(), events(), faults(), settings(), invariants(), versions(), errors()] {
             for entry in &entries {
                 assert!(!entry.sentence.is_empty() && !entry.sentence.contains('\n'), "{}", entry.id);
-                let text = explain(&entries, "entry", &entry.id).expect("it is in the catalogue");
-                assert!(text.starts_with(&entry.id), "{text}");
             }
         }
     }
 
     #[test]
     fn an_event_tells_what_a_scenario_can_choose_it_by() {
-        let text = explain(&events(), "event", "vote-denied").expect("it is in the catalogue");
+        let event = events().into_iter().find(|entry| entry.id == "vote-denied");
+        let text = event.expect("it is in the catalogue").details();
         assert!(text.contains("\"about\":       the candidate\n"), "{text}");
         assert!(text.contains("already-voted, requester-is-master"), "{text}");
-    }
-
-    #[test]
-    fn what_is_unknown_is_refused_with_the_way_to_find_it() {
-        let Err(CommandError::Message(what)) = explain(&events(), "event", "promotd") else {
-            panic!("it was found")
-        };
-        assert_eq!(what, "there is no event promotd; `rcsim list events --all` lists them");
     }
 }

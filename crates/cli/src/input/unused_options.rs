@@ -16,7 +16,7 @@ pub(crate) fn warn(arguments: &Arguments, typed: &[String], terminal: &Terminal)
 }
 
 fn why_unused(command: &CliCommand, option: &str) -> Option<&'static str> {
-    use CliCommand::{Ablate, Bugs, Check, Doctor, Explain, Explore, Learn, List, Merge, TestClient};
+    use CliCommand::{Ablate, Bugs, Doctor, Explain, Explore, Learn, List, Merge, TestClient};
     Some(match (command, option) {
         (Explore(it), "depth" | "runs") if !it.exhaustive => "without --exhaustive",
         (Explore(it), "fail-fast" | "shrink-runs") if it.baseline.is_none() => "without --baseline",
