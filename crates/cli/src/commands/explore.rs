@@ -203,24 +203,7 @@ fn prepare(
     terminal: &Terminal,
 ) -> Result<(SweepDefinition, Builds, Option<Folder>), CommandError> {
     if let Some(path) = &arguments.resume {
-        // Check this before the folder is changed.
-        let (_, stored) = Folder::open_to_read(path).map_err(because)?;
-        check_same_binaries(path, &stored, &binaries)?;
-        if stored.scenario.runs_programs() && !arguments.program.allow_exec {
-            return Err(crate::input::source::exec_not_allowed(&format!("the sweep in {}", path.display())));
-        }
-        if secrets::require_passwords(&stored.scenario).is_err() {
-            return Err(CommandError::Message(format!(
-                "the sweep in {} has not stored the password of its program; repeat the command that began it, and add \
-                 --resume-if-same",
-                path.display()
-            )));
-        }
-        secrets::hide(&stored.scenario);
-        let builds = binaries.builds_for(&stored.scenario)?;
-        let (folder, mut description) = reopen(path, terminal)?;
-        description.command = stored_command::that_repeats(&description, path);
-        return Ok((description, builds, Some(folder)));
+        return resume(path, arguments, binaries, terminal);
     }
     let arguments = &mut arguments.clone();
     let source = programs::find_source_with_faults(arguments, terminal)?;
@@ -269,6 +252,33 @@ fn prepare(
         }
         folder => Ok((description, builds, folder.map_err(because)?)),
     }
+}
+
+/// The same for `--resume`.
+fn resume(
+    path: &Path,
+    arguments: &ExploreArguments,
+    binaries: OpenBuilds,
+    terminal: &Terminal,
+) -> Result<(SweepDefinition, Builds, Option<Folder>), CommandError> {
+    // Check this before the folder is changed.
+    let (_, stored) = Folder::open_to_read(path).map_err(because)?;
+    check_same_binaries(path, &stored, &binaries)?;
+    if stored.scenario.runs_programs() && !arguments.program.allow_exec {
+        return Err(crate::input::source::exec_not_allowed(&format!("the sweep in {}", path.display())));
+    }
+    if secrets::require_passwords(&stored.scenario).is_err() {
+        return Err(CommandError::Message(format!(
+            "the sweep in {} has not stored the password of its program; repeat the command that began it, and add \
+                 --resume-if-same",
+            path.display()
+        )));
+    }
+    secrets::hide(&stored.scenario);
+    let builds = binaries.builds_for(&stored.scenario)?;
+    let (folder, mut description) = reopen(path, terminal)?;
+    description.command = stored_command::that_repeats(&description, path);
+    Ok((description, builds, Some(folder)))
 }
 
 /// Opens a sweep to resume it.

@@ -120,7 +120,11 @@ fn until_ends_the_same_run_in_every_command() {
 #[test]
 fn a_plan_is_written_to_a_file_but_not_over_its_input() {
     let folder = folder_with_failure("plan-out");
-    bash(&folder, "rcsim plan late.json -o plan.json; rcsim plan late.json | cmp - plan.json", 0);
+    bash(
+        &folder,
+        "rcsim plan late.json -o plan.json; rcsim plan late.json | cmp - <(grep -v x-rcsim-checksum plan.json)",
+        0,
+    );
     bash(&folder, "rcsim plan late.json -o late.json", 2);
 }
 

@@ -370,7 +370,7 @@ fn what_cannot_be_swept_is_told() {
     fs::write(out.join("results.jsonl"), "nonsense\n").expect("a damaged file");
     told(rcsim(&["explore", "--resume", path(&out)]), "line 1 is not the result of a seed");
     let description = fs::read_to_string(out.join("sweep.json")).expect("a description");
-    let other = description.replace("\"format\": 1", "\"format\": 99");
+    let other = description.replace("\"format\": 6", "\"format\": 99");
     fs::write(out.join("sweep.json"), other).expect("a description");
     told(rcsim(&["explore", "--resume", path(&out)]), "has a format that rcsim");
 }

@@ -60,7 +60,8 @@ fn a_compose_file_becomes_a_scenario_and_runs_as_it_is() {
     let out = scratch("imported.json");
     let written = rcsim(&["import", "compose", file, "-o", out.to_str().expect("a plain path"), "--quiet"]);
     assert_eq!((written.code, written.stderr.as_str()), (0, ""));
-    assert_eq!(fs::read_to_string(&out).expect("it was written"), imported.stdout);
+    let file_text = fs::read_to_string(&out).expect("it was written");
+    assert_eq!(file_text, rcsim_scenario::checksum::with_checksum(&imported.stdout));
     let fingerprint = |scenario: &str| -> serde_json::Value {
         let ended = rcsim(&["run", scenario, "--format", "json", "--until", "5s"]);
         let value: serde_json::Value = serde_json::from_str(&ended.stdout).expect("one object");

@@ -30,15 +30,16 @@ fn no_output_replaces_an_input_under_any_name() {
         "run my.json --trace new/../here/my.json",
         "shrink - --out my.json < my.json",
         "shrink my.json --out ./my.json",
-        "import logs k -o k",
-        "import compose -o compose.yml",
-        "import compose -o .env",
         "serve my.json --port 0 --until-eof --ports-file my.json",
         "test-client --expect k --html k -- true",
         "test-client --html k -- sh -c 'sh k'",
         "test-client --html k --server ./k -- true",
     ];
     assert_refused("over-input", setup, "this command also uses", &lines);
+    // These are refused before the command knows its inputs.
+    let lines =
+        ["import logs k -o k --force", "import compose -o compose.yml --force", "import compose -o .env"];
+    assert_refused("over-import", setup, "is not a scenario", &lines);
 }
 
 #[test]
@@ -85,7 +86,7 @@ fn no_output_replaces_another_even_if_neither_exists() {
 }
 
 #[test]
-fn only_a_scenario_replaces_a_scenario_even_a_broken_one() {
+fn no_other_output_replaces_a_scenario_even_a_broken_one() {
     let setup = r#"printf '// mine\n{ "format": 1, /* a */ "cluster": [' > broken; echo 'services:' > c.yml
         echo '{ "nmae": "x", "until": "1s" }' > misspelt; printf '```json\n{ "timeline" : [] }' > fenced"#;
     let lines = [
@@ -96,7 +97,7 @@ fn only_a_scenario_replaces_a_scenario_even_a_broken_one() {
         "run my.json --trace broken",
         "run my.json --history c.yml",
     ];
-    assert_refused("over-scenario", setup, "is a scenario", &lines);
+    assert_refused("over-scenario", setup, "is not overwritten", &lines);
 }
 
 #[test]
@@ -106,17 +107,20 @@ fn a_sweep_keeps_the_files_of_the_user() {
     assert_refused("over-folder", setup, "the sweep would overwrite it", &lines);
     let script = "rcsim explore my.json --seeds 1 --out a --html a/page.html; mkdir a/failures
         cp my.json a/failures/small.json; cp my.json a/failures/seed-9.json
-        rcsim explore a/scenario.json --seeds 1 --out a --resume-if-same; test $(ls a/failures) = small.json";
+        rcsim plan my.json --out a/failures/seed-8.json
+        rcsim explore a/scenario.json --seeds 1 --out a --resume-if-same
+        test $(ls a/failures | paste -s -d , -) = seed-9.json,small.json";
     bash(&folder_with_scenario("in-folder"), script, 0);
 }
 
 #[test]
 fn a_write_that_fails_leaves_the_old_file_and_no_other() {
     let folder = folder_with_scenario("failed-write");
-    bash(&folder, "echo old | tee page run.pcap", 0);
+    bash(&folder, "rcsim run my.json --until 10ms --html page --trace run.pcap", 0);
     let before = checksums(&folder);
     for option in ["--html page", "--trace run.pcap", "--html new"] {
-        bash(&folder, &format!("trap '' XFSZ; ulimit -f 1; rcsim run my.json --until 2s {option}"), 2);
+        let script = format!("trap '' XFSZ; ulimit -f 1; rcsim run my.json --until 2s {option}");
+        assert!(bash(&folder, &script, 2).stderr.contains("too large"), "{option}");
         assert_eq!(checksums(&folder), before, "{option}");
     }
 }

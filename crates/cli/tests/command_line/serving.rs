@@ -54,7 +54,8 @@ struct Fixture {
 impl Fixture {
     fn start(name: &str, arguments: &[&str]) -> Fixture {
         let file: PathBuf = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("{name}.json"));
-        fs::write(&file, "of an earlier cluster").expect("the folder can be written");
+        let earlier = r#"{ "nodes": [], "order_port": 1 }"#;
+        fs::write(&file, earlier).expect("the folder can be written");
         let path = file.to_str().expect("a plain path");
         let common = ["serve", "--port", "0", "--speed", "0", "--ports-file", path];
         let mut command = command(&[&common, arguments].concat());
@@ -62,7 +63,7 @@ impl Fixture {
         let mut serving = serving.expect("the binary starts");
         let nodes = (0..2_000).find_map(|_| {
             std::thread::sleep(Duration::from_millis(10));
-            serde_json::from_str(&fs::read_to_string(&file).ok()?).ok()
+            serde_json::from_str(&fs::read_to_string(&file).ok().filter(|text| text != earlier)?).ok()
         });
         let Some(nodes) = nodes else {
             serving.kill().and_then(|()| serving.wait()).expect("it ends");

@@ -105,7 +105,7 @@ fn sigterm_leaves_no_adapter_and_no_empty_file() {
 fn a_second_signal_ends_a_blocked_command_and_keeps_the_old_file() {
     let folder = folder_with_scenario("terminated-twice");
     // Nothing reads the pipe after its first byte, so the run blocks in the middle of both traces.
-    let script = "echo old > t.pcap; mkfifo full.pcap; exec 3<> full.pcap; head -c 1 <&3 > begun &
+    let script = "rcsim run my.json --trace t.pcap; cp t.pcap old; mkfifo full.pcap; exec 3<> full.pcap; head -c 1 <&3 > begun &
         exec rcsim run my.json --until 1000h --trace t.pcap --trace full.pcap";
     let mut child = bash_command(&folder, script).spawn().expect("it starts");
     wait_for(&|| fs::metadata(folder.join("begun")).is_ok_and(|file| file.len() > 0));
@@ -114,5 +114,5 @@ fn a_second_signal_ends_a_blocked_command_and_keeps_the_old_file() {
         std::thread::sleep(Duration::from_millis(100));
     }
     assert_eq!(child.wait().expect("it has ended").code(), Some(130));
-    assert_eq!(bash(&folder, "cat t.pcap; ls -A", 0).stdout, "old\nbegun\nfull.pcap\nmy.json\nt.pcap\n");
+    assert_eq!(bash(&folder, "cmp old t.pcap; ls -A", 0).stdout, "begun\nfull.pcap\nmy.json\nold\nt.pcap\n");
 }

@@ -272,6 +272,20 @@ fn final_nodes() -> Vec<NodeSummary> {
     ]
 }
 
+fn two_winners(records: &[Record]) -> Finding {
+    Finding {
+        places: vec![Place(3), Place(4)],
+        known_as: Some("EL-05"),
+        led_by: vec![records[12].clone()],
+        ..Finding::new(
+            "S3".to_owned(),
+            FindingKind::Safety,
+            26_044_000_000,
+            "n4 and n5 were both elected in epoch 7".to_owned(),
+        )
+    }
+}
+
 fn results() -> Summary {
     let records = records();
     Summary {
@@ -282,17 +296,7 @@ fn results() -> Summary {
         sim_ns: 60_000_000_000,
         events: 4321,
         messages: 1234,
-        findings: vec![Finding {
-            places: vec![Place(3), Place(4)],
-            known_as: Some("EL-05"),
-            led_by: vec![records[12].clone()],
-            ..Finding::new(
-                "S3".to_owned(),
-                FindingKind::Safety,
-                26_044_000_000,
-                "n4 and n5 were both elected in epoch 7".to_owned(),
-            )
-        }],
+        findings: vec![two_winners(&records)],
         faults: faults(),
         programs: vec![ProgramRun {
             id: "cli-1".to_owned(),

@@ -19,7 +19,7 @@ mod requests;
 mod service_log;
 
 use rcsim_check::{LostKeys, SlotService};
-use rcsim_observe::impact::{Evictions, Impact, KeyCount, OpenSlot, Refusals, Requests};
+use rcsim_observe::impact::{Downtime, Evictions, Impact, KeyCount, OpenSlot, Refusals, Requests};
 use rcsim_observe::summary::Failover;
 use rcsim_observe::{
     ClientFailure, Event, EventKind, Fact, FaultLedger, Loss, Observable, Place, Record, WorldView,
@@ -169,9 +169,7 @@ impl ImpactMeter {
             true => (0, Vec::new()),
             false => requests.intervals(clients_end_ns),
         };
-        let ended =
-            write_downtimes.iter().flatten().filter(|it| it.has_ended && it.until_ns < clients_end_ns);
-        let recovered_ns = ended.map(|it| it.until_ns).max().unwrap_or(0);
+        let recovered_ns = last_recovery_ns(write_downtimes.as_deref().unwrap_or_default(), clients_end_ns);
 
         Impact {
             faults: self.faults.divide(
@@ -215,6 +213,12 @@ impl ImpactMeter {
         let half_moved = open_slots.iter().map(|open| SlotSet::range(open.slot, open.slot));
         half_moved.chain(self.service.offers().map(|(_, slots)| slots)).collect()
     }
+}
+
+/// When the last downtime before `before_ns` ended; 0 if none did.
+fn last_recovery_ns(downtimes: &[Downtime], before_ns: u64) -> u64 {
+    let ends_ns = downtimes.iter().filter(|it| it.has_ended).map(|it| it.until_ns);
+    ends_ns.filter(|end_ns| *end_ns < before_ns).max().unwrap_or(0)
 }
 
 fn total(all: &[Requests]) -> Requests {

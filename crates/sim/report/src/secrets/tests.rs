@@ -1,3 +1,5 @@
+//! Which pieces of a secret are masked, and which texts stay.
+
 use super::*;
 
 const TOKEN: &str = "ExampleTokenAbcdefGhijklMnopqrSt";

@@ -6,7 +6,7 @@ use rcsim_check::{Checks, LostKeys, OperationLog, Scope, StaleRead, history, inv
 use rcsim_engine::Engine;
 use rcsim_observe::binaries::BinaryReport;
 use rcsim_observe::circumstances::Circumstances;
-use rcsim_observe::summary::{Summary, Verdict};
+use rcsim_observe::summary::{Failover, Summary, Verdict};
 use rcsim_observe::{
     Application, ClientFailure, Consistency, Ending, FaultLedger, Finding, InvariantGuide, Judgement, Loss,
     Names, Operation, Place, Record, WorldView,
@@ -95,15 +95,7 @@ impl Collected {
 
         let client_failures = client_failures.unwrap_or_else(|| world.client_failures(now_ns));
         let failovers = failovers.finish(world);
-        let measured = Results {
-            operations: &operations,
-            client_failures: &client_failures,
-            losses: &end.losses,
-            lost_keys: end.lost_keys.as_ref(),
-            faults: &end.faults,
-            failovers: &failovers,
-            applications: &end.tallies,
-        };
+        let measured = end.results(&operations, &client_failures, &failovers);
         let impact = meter.measure(&measured, judge, world, now_ns);
         let circumstances = end.circumstances(&operations);
 
@@ -212,6 +204,24 @@ impl<'a> FinalState<'a> {
             consistency,
             tallies,
             applications,
+        }
+    }
+
+    /// All that the cost of the run is measured from.
+    fn results(
+        &'a self,
+        operations: &'a OperationLog,
+        client_failures: &'a [ClientFailure],
+        failovers: &'a [Failover],
+    ) -> Results<'a> {
+        Results {
+            operations,
+            client_failures,
+            losses: &self.losses,
+            lost_keys: self.lost_keys.as_ref(),
+            faults: &self.faults,
+            failovers,
+            applications: &self.tallies,
         }
     }
 

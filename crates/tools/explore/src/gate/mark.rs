@@ -295,6 +295,7 @@ mod tests {
         let drawn = plan.timeline.last().expect("the nemesis acts").id.clone();
         assert!(!id_across_plans(&drawn, &plan).contains(|it: char| it.is_ascii_digit()), "{drawn}");
         plan.timeline[0].id = "nemesis-7-mine".to_owned();
+        plan.timeline[0].origin = Default::default();
         for id in ["nemesis-7-mine", "expect-2"] {
             assert_eq!(id_across_plans(id, &plan), id);
         }

@@ -29,11 +29,12 @@ impl<R: BufRead> Lines<R> {
             let why = format!("it is compressed; unpack it first, with `{with}`");
             Err(io::Error::new(io::ErrorKind::InvalidData, why))
         };
+        // A decoder may hand over only the three bytes in which it has looked for a byte order mark.
         match start {
             [0x1f, 0x8b, ..] => compressed("gunzip"),
-            [0x28, 0xb5, 0x2f, 0xfd, ..] => compressed("unzstd"),
-            [0xfd, b'7', b'z', b'X', ..] => compressed("unxz"),
-            [b'B', b'Z', b'h', b'1'..=b'9', ..] => compressed("bunzip2"),
+            [0x28, 0xb5, 0x2f, ..] => compressed("unzstd"),
+            [0xfd, b'7', b'z', ..] => compressed("unxz"),
+            [b'B', b'Z', b'h', ..] => compressed("bunzip2"),
             _ => Ok(Lines { source, bytes: Vec::new(), follows_cr: false }),
         }
     }
