@@ -21,7 +21,11 @@ fn a_rule_is_told_by_a_small_scenario_without_it_and_with_it() {
         assert!(ended.stdout.contains(part), "{part}: {}", ended.stdout);
     }
     let small = fs::read_to_string(&out).expect("it was written");
-    assert!(ended.stdout.ends_with(&small) && small.contains("\"without\": [\"handshakes-end\"]"), "{small}");
+    let without_checksum = small.splitn(3, '\n').last().expect("it has lines");
+    assert!(
+        ended.stdout.ends_with(without_checksum) && small.contains("\"without\": [\"handshakes-end\"]"),
+        "{small}"
+    );
     assert_ne!(rcsim(&["run", path]).code, 0, "it shows what breaks");
 }
 

@@ -32,7 +32,7 @@ const WRITERS: [(&str, &str, Again); 29] = [
     ("explore --resume", "", Again::NotTried),
     ("explore --html", "my.json --seeds 1", Again::Works),
     ("shrink --out", "failing.json", Again::Scenario),
-    ("pin --folder", "failing.json name", Again::NotTried),
+    ("pin --folder", "failing.json --name name", Again::NotTried),
     ("serve --ports-file", "--port 0 --until-eof", Again::Works),
     ("test-client --write-expected", "-- true", Again::NotTried),
     ("test-client --html", "-- true", Again::NotTried),
@@ -61,7 +61,7 @@ const LOG: &str = include_str!("../../../../docs/guides/night.log");
 fn workplace(name: &str) -> PathBuf {
     let folder = folder_with_scenario(name);
     let failing = r#"{ "name": "x", "timeline": [{ "at": "0s", "crash": "n1" }], "until": "100ms",
-        "expect": [{ "event": "promoted" }] }"#;
+        "expect": [{ "role": { "node": "n4", "is": "master" } }] }"#;
     let compose = "services:\n  a:\n    image: redis:7.0\n    command: redis-server --cluster-enabled yes\n";
     for (name, text) in [
         ("failing.json", failing),

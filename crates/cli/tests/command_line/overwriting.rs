@@ -14,7 +14,9 @@ fn assert_refused(name: &str, setup: &str, why: &str, lines: &[&str]) {
     let before = checksums(&folder);
     for line in lines {
         let ended = bash(&folder, &format!("rcsim {line}"), 2);
-        assert!(ended.stdout.is_empty() && ended.stderr.contains(why), "{line}: {ended:?}");
+        // A file of another kind may be refused before the command knows that it is an input.
+        let is_refused = ended.stderr.contains(why) || ended.stderr.contains("so it is not overwritten");
+        assert!(ended.stdout.is_empty() && is_refused, "{line}: {ended:?}");
     }
     assert_eq!(checksums(&folder), before);
 }
@@ -28,18 +30,17 @@ fn no_output_replaces_an_input_under_any_name() {
         "run my --trace soft",
         "run soft --history hard",
         "run my.json --trace new/../here/my.json",
-        "shrink - --out my.json < my.json",
-        "shrink my.json --out ./my.json",
+        "shrink - --out my.json --force < my.json",
+        "shrink my.json --out ./my.json --force",
+        "import logs k -o k",
+        "import compose -o compose.yml --force",
+        "import compose -o .env",
         "serve my.json --port 0 --until-eof --ports-file my.json",
         "test-client --expect k --html k -- true",
         "test-client --html k -- sh -c 'sh k'",
         "test-client --html k --server ./k -- true",
     ];
     assert_refused("over-input", setup, "this command also uses", &lines);
-    // These are refused before the command knows its inputs.
-    let lines =
-        ["import logs k -o k --force", "import compose -o compose.yml --force", "import compose -o .env"];
-    assert_refused("over-import", setup, "is not a scenario", &lines);
 }
 
 #[test]

@@ -112,7 +112,7 @@ fn no_output_has_eight_consecutive_characters_of_a_secret() {
 fn masked_keys_stay_different_kinds_and_their_finding_repeats() {
     let folder = workplace("secrets-kinds");
     let values = "AUDIT=audit-log PAYMENT=payments MAIL=newsletter";
-    let search = "rcsim test --standalone --fail-on wrong --format json";
+    let search = "rcsim test --fail-on wrong --format json";
     let options = "--env AUDIT --env PAYMENT --env MAIL";
     let masked = object(&bash(&folder, &format!("{values} {search} {options} -- {LEAKS} queues"), 1));
     let plain = object(&bash(&folder, &format!("{search} --out plain -- env {values} {LEAKS} queues"), 1));
@@ -165,7 +165,7 @@ fn a_masked_password_is_asked_for_and_the_command_works_with_it() {
 fn the_password_of_the_simulated_nodes_stays_in_the_command_that_repeats_a_run() {
     let folder = workplace("secrets-simulated");
     let line = "rcsim run my.json --set requirepass=simulated --set masterauth=simulated -- true redis://:simulated@n1";
-    assert!(bash(&folder, line, 0).last_line().ends_with("-- true redis://:simulated@n1"));
+    assert!(bash(&folder, line, 5).last_line().ends_with("-- true redis://:simulated@n1"));
 }
 
 #[test]

@@ -392,7 +392,7 @@ impl Folder {
             let current = Vec::from_iter(kept.seeds().into_iter().map(|seed| self.scenario_path(seed)));
             remove_outdated(&failures, &["seed"], &current)?;
         }
-        write(&self.path().join(SUMMARY), summary)
+        write(&self.path().join(SUMMARY), &outgoing::result(summary))
     }
 
     /// Writes a gate's report in Markdown and the scenarios of its changes, in place of the earlier ones.
