@@ -305,7 +305,12 @@ fn check_same_sweep(
     if scenario.nemesis.is_none() && scenario.until == Scenario::named("").until {
         scenario.set_end(given.scenario.end());
     }
-    let as_stored = |scenario: &Scenario| outgoing::definition(&scenario.to_json()).into_owned();
+    // The texts may differ in their line breaks, because a mask is shorter than its password.
+    let as_stored = |scenario: &Scenario| {
+        let text = scenario.to_json();
+        serde_json::from_str::<serde_json::Value>(&outgoing::definition(&text))
+            .expect("it is written as JSON")
+    };
     let parts = [
         (as_stored(&scenario) != as_stored(&given.scenario), "the scenario"),
         (stored.seeds != given.seeds, "the seeds"),

@@ -45,9 +45,12 @@ struct Known {
 /// Masks the passwords of `-- PROGRAM` from the start, because an error may quote it before there is a scenario.
 pub(crate) fn hide_typed_passwords() -> Result<(), CommandError> {
     let words = typed_words();
-    let Some(start) = words.iter().position(|word| word == "--") else { return Ok(()) };
+    let start = words.iter().position(|word| word == "--").unwrap_or(words.len());
     let mut known = known();
     known.passwords = passwords_in(&words[start..]);
+    // The URL of a real server may have been typed in place of a scenario.
+    let urls = Vec::from_iter(words[..start].iter().filter(|word| is_url(word)).cloned());
+    known.passwords.extend(passwords_in(&urls));
     if !known.passwords.is_empty() {
         outgoing::hide(known.secrets());
     }
@@ -191,6 +194,10 @@ fn node_passwords(scenario: &Scenario) -> BTreeSet<String> {
     let cluster = &scenario.cluster;
     let settings = cluster.settings.iter().chain(cluster.nodes.iter().flat_map(|node| &node.settings));
     settings.filter(|(name, _)| is_password_setting(name)).map(|(_, value)| value.clone()).collect()
+}
+
+fn is_url(word: &str) -> bool {
+    word.split_once("://").is_some_and(|(scheme, _)| scheme.chars().all(|it| it.is_ascii_alphanumeric()))
 }
 
 fn typed_words() -> Vec<String> {

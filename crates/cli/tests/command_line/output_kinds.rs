@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use crate::binary::{bash, folder_with_scenario, rcsim};
+use crate::binary::{bash, empty_folder, folder_with_scenario, rcsim};
 
 /// What an option does with the output of the same command.
 #[derive(Clone, Copy, PartialEq)]
@@ -151,6 +151,15 @@ fn a_trace_replaces_a_trace_of_rcsim_but_no_real_capture() {
     fs::write(folder.join("a.pcap"), &capture).unwrap();
     assert!(bash(&folder, run, 2).stderr.contains("a.pcap: the file exists and is not a trace of rcsim"));
     assert_eq!(fs::read(folder.join("a.pcap")).unwrap(), capture);
+}
+
+#[test]
+fn a_history_replaces_one_of_rcsim_but_none_of_jepsen() {
+    let folder = empty_folder("kinds-histories");
+    let run = "rcsim run lessons/hello --history h.edn";
+    bash(&folder, &format!("{run}; {run}"), 0);
+    bash(&folder, "echo '{:index 0, :time 21, :type :invoke, :process 0, :f :read, :value nil}' > h.edn", 0);
+    assert!(bash(&folder, run, 2).stderr.contains("is not a history of rcsim"));
 }
 
 #[test]

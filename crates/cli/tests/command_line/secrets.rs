@@ -153,6 +153,7 @@ fn a_masked_password_is_asked_for_and_the_command_works_with_it() {
     run(&format!("rcsim explore my.json --seeds 1 --out sweep {program}"), 1);
     run("! grep -r 'pw[12]' small.json sweep/s*.json sweep/failures", 0);
     let repeat = shrunk.last_line();
+    assert!(repeat.contains("--password '***'"), "a shell must not expand it: {repeat}");
     assert_says(&run(repeat, 2), &["in place of a password"]);
     assert_says(&run("rcsim run small.json --allow-exec", 2), &["in place of a password"]);
     run(&repeat.replacen("***", "pw1", 1).replace("***", "pw2"), 1);
@@ -166,6 +167,25 @@ fn the_password_of_the_simulated_nodes_stays_in_the_command_that_repeats_a_run()
     let folder = workplace("secrets-simulated");
     let line = "rcsim run my.json --set requirepass=simulated --set masterauth=simulated -- true redis://:simulated@n1";
     assert!(bash(&folder, line, 5).last_line().ends_with("-- true redis://:simulated@n1"));
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_sweep_resumes_whatever_the_length_of_its_password() {
+    let folder = workplace("secrets-resumed");
+    for length in (4..80).step_by(9) {
+        let program = format!("--env TOKEN -- true --password {}", "z".repeat(length));
+        let line =
+            format!("TOKEN=t rcsim explore my.json --seeds 1 --out s{length} --resume-if-same {program}");
+        bash(&folder, &format!("{line} || true; {line}"), 5);
+    }
+}
+
+#[test]
+fn an_error_hides_the_password_of_a_url_in_place_of_a_file() {
+    let folder = crate::binary::empty_folder("secrets-url");
+    let error = bash(&folder, "rcsim run redis://:Zq7xK9mPw2@n1:6379", 2).stderr;
+    assert!(error.contains("@n1") && !error.contains("Zq7"), "{error}");
 }
 
 #[test]

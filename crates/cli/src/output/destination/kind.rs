@@ -110,7 +110,10 @@ fn is_event_list(text: &str) -> bool {
 fn is_history(text: &str) -> bool {
     begins_with_object(text, &["client", "asked", "invoked_ms"])
         || begins_with_object(text, &["host", "connection", "sent_ms"])
-        || text.starts_with("{:index 0, :time ")
+        || text
+            .lines()
+            .next()
+            .is_some_and(|line| line.starts_with("{:index 0, ") && line.contains(", :command \""))
 }
 
 /// Whether the first line is a JSON object with these keys.

@@ -38,7 +38,12 @@ pub fn definition(text: &str) -> Cow<'_, str> {
     hidden().masked_definition(text)
 }
 
-/// The same for a JSON value. It is masked as text, because an option and its password are two strings of a list.
+/// Whether a word of a command may get a mask in place of a password.
+pub(crate) fn may_mask(word: &str) -> bool {
+    hidden().arguments.iter().any(|password| word.contains(&password.value))
+}
+
+/// The same as [`definition`] for a JSON value. It is masked as text, because an option and its password are two strings of a list.
 pub fn json_definition(value: Value) -> Value {
     match definition(&value.to_string()) {
         Cow::Borrowed(_) => value,

@@ -1,6 +1,7 @@
 //! Commands for sh and its relatives.
 
 use crate::escape::is_obeyed;
+use crate::secrets::outgoing;
 
 /// Quotes words for a shell and joins them with blanks.
 pub fn command(words: &[impl AsRef<str>]) -> String {
@@ -11,7 +12,8 @@ pub fn command(words: &[impl AsRef<str>]) -> String {
 /// POSIX 2024).
 pub fn quoted(word: &str) -> String {
     let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_./=:,@%+".contains(&byte);
-    if !word.is_empty() && word.bytes().all(is_plain) {
+    // A shell would replace the stars of a mask with the names of files.
+    if !word.is_empty() && word.bytes().all(is_plain) && !outgoing::may_mask(word) {
         return word.to_owned();
     }
     if !word.contains(is_obeyed) {

@@ -12,6 +12,8 @@ use super::scan::{SWITCHES, is_password_name, scan};
 
 /// An option such as `--no-auth` has no value, so the next word is something else.
 const NEGATIONS: [&str; 5] = ["no_", "skip_", "without_", "disable_", "ask_"];
+/// In bytes, with the dash.
+const LONGEST_SHORT_OPTIONS: usize = 6;
 const QUOTES: [char; 2] = ['"', '\''];
 
 /// A password, with the text that makes it one.
@@ -43,13 +45,27 @@ fn in_words(words: &[&str]) -> Vec<Argument> {
             Some(name) => PASSWORD_OPTIONS.contains(word) || names_password(name),
             None => false,
         };
-        if takes_password && let Some(value) = words.get(index + 1).filter(|next| !next.starts_with('-')) {
+        if takes_password && let Some(value) = words.get(index + 1).filter(|next| !is_option(next)) {
             found.extend(argument(word, value));
         }
-        found.extend(in_assignments(word));
+        // In the script after `sh -c`, a value ends at a blank.
+        let is_script = index > 0 && is_script_option(words[index - 1]) && word.contains(char::is_whitespace);
+        if !is_script {
+            found.extend(in_assignments(word));
+        }
         found.extend(in_url(word));
     }
     found
+}
+
+/// A generated password may begin with a dash too, but is longer than a group of short options.
+fn is_option(word: &str) -> bool {
+    word.starts_with("--") || word.starts_with('-') && word.len() <= LONGEST_SHORT_OPTIONS
+}
+
+/// Whether it is `-c`, or a group that ends with it, such as `-ec`.
+fn is_script_option(word: &str) -> bool {
+    is_option(word) && !word.starts_with("--") && word.ends_with('c')
 }
 
 /// The value of `--password=…` or `DB_PASSWORD=…`, or of a parameter of a URL.
@@ -78,9 +94,23 @@ fn in_url(word: &str) -> Option<Argument> {
 pub fn names_password(name: &str) -> bool {
     let name = name.trim_start_matches('-');
     let is_name = name.chars().all(|it| it.is_ascii_alphanumeric() || "-_.".contains(it));
-    let plain = name.replace(['-', '.'], "_").to_ascii_lowercase();
+    let plain = in_snake_case(name);
     let is_negated = NEGATIONS.iter().any(|it| plain.starts_with(it));
     is_name && !is_negated && (is_password_name(&plain) || is_password_setting(name))
+}
+
+/// `api_key` for `api-key`, `apiKey` and `API.KEY`.
+fn in_snake_case(name: &str) -> String {
+    let mut plain = String::new();
+    let mut follows_lower_case = false;
+    for letter in name.replace(['-', '.'], "_").chars() {
+        if follows_lower_case && letter.is_ascii_uppercase() {
+            plain.push('_');
+        }
+        follows_lower_case = letter.is_ascii_lowercase();
+        plain.push(letter.to_ascii_lowercase());
+    }
+    plain
 }
 
 fn argument(before: &str, value: &str) -> Option<Argument> {
@@ -113,6 +143,9 @@ mod tests {
             "app --password p%77",
             "app --db-password=p%77 --port 1",
             "app --api-key p%77",
+            "app --apiKey p%77",
+            "app --clientSecret=p%77",
+            "sh -ec DB_PASSWORD=p%77~app~--port~1",
             "java -Dspring.redis.password=p%77",
             "env API_TOKEN=p%77 app",
             "app postgres://shop:p%77@db/shop",
@@ -122,6 +155,8 @@ mod tests {
         ] {
             assert_eq!(values(line), ["p%77"], "{line}");
         }
+        assert_eq!(values("app --password -Xy7abcdEFG --token -v"), ["-Xy7abcdEFG"]);
+        assert!(values("env PASSWORD=two~words app").contains(&"two words".to_owned()));
     }
 
     #[test]
