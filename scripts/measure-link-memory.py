@@ -105,6 +105,7 @@ def simulate(rcsim: str, version: str, trial: Trial) -> Cost:
             {"every": f"{INTERVAL_MS}ms", "from": f"{FIRST_MS}ms", "times": MESSAGES, "command": publish},
         ],
         "until": "6s",
+        "end": "until",
     }
     command = [rcsim, "run", "-", "-q", "--format", "json"]
     run = json.loads(

@@ -162,7 +162,7 @@ fn many_dead_nodes_are_dialled_in_bursts_and_found_again() {
         "name": "x", "cluster": { "masters": 18, "replicas": 1, "settings": { "cluster-node-timeout": "2s" } },
         "timeline": [{ "at": "1s", "crash": "replicas" }, { "at": "11s", "restart": "targets-of:crash-1" }],
         "expect": [{ "event": "fail" }, { "eventually": "converged", "within": "1s", "of": "restart" }],
-        "until": "13s"
+        "end": "until", "until": "13s"
     }"#;
     let run = rcsim_runner::run(&parse(text, "x.json"), &Options::seeded(1));
     assert_eq!(run.verdict, Verdict::Passed, "{:?}", run.findings);

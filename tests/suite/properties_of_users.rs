@@ -157,7 +157,7 @@ fn an_unsynced_aof_fails_the_third_property_of_the_guide_and_so_does_its_saved_s
     let path = error.failure().expect("a case has failed").file.as_ref().expect("it is saved");
     let saved = rcsim::parse(&std::fs::read_to_string(path).expect("it is there")).expect("a scenario");
     let summary = rcsim::run(&saved, &Options::seeded(saved.seed.expect("it has a seed")));
-    assert_eq!(summary.expectations[0].held, Some(false), "{error}");
+    assert_eq!(summary.expectations[0].held(), Some(false), "{error}");
 }
 
 #[test]

@@ -60,7 +60,7 @@ fn dv_20_only_valkey_replaces_a_master_without_slots() {
             version,
             r#""masters": 4, "replicas": 1, "nodes": [ { "name": "n4", "slots": "none" } ],"#,
             r#""timeline": [ { "at": "2s", "crash": "n4" } ],
-               "expect": [ { "event": "promoted", "node": "n8" } ], "until": "12s""#,
+               "expect": [ { "event": "promoted", "node": "n8" } ], "end": "until", "until": "12s""#,
         );
         assert_eq!(replaced, VALKEY.contains(&version), "{version}");
     }
@@ -74,7 +74,7 @@ fn dv_40_a_replica_that_restarts_without_its_master_is_never_elected() {
             "",
             r#""timeline": [ { "at": "2s", "crash": "n1" }, { "at": "2s", "crash": "n4" },
                              { "at": "4s", "restart": "n4" } ],
-               "expect": [ { "never": "promoted" } ], "until": "16s""#,
+               "expect": [ { "never": "promoted" } ], "end": "until", "until": "16s""#,
         );
         assert!(stays, "{version}");
     }
@@ -241,7 +241,7 @@ fn dv_50_a_master_of_valkey_9_hands_over_before_it_ends() {
         "timeline": [ { "at": "5s", "command": { "node": "n1", "argv": ["SHUTDOWN", "FAILOVER"] } } ],
         "expect": [ { "event": "promoted", "node": "n4", "count": 1 }, { "never": "fail", "about": "n1" },
                     { "lost-acknowledged-writes": 0 } ],
-        "until": "7s""#;
+        "end": "until", "until": "7s""#;
     for version in all() {
         let is_known = matches!(version, Version::Valkey90 | Version::Valkey91);
         assert_eq!(holds(version, "", rest), is_known, "{version}");
@@ -273,7 +273,7 @@ fn dv_47_a_manual_failover_is_given_up_when_its_time_is_over() {
             { "at": "2s", "network": { "between": ["n4", "n1"], "drop": "mfstart" }, "for": "500ms" },
             { "at": "2100ms", "command": { "node": "n4", "argv": ["CLUSTER", "FAILOVER"] } } ],
             "expect": [ { "event": "manual-failover-timed-out", "node": "n4" } ]"#;
-        holds(Version::Valkey81, &rest, &format!(r#"{lost}, "until": "{until}""#))
+        holds(Version::Valkey81, &rest, &format!(r#"{lost}, "end": "until", "until": "{until}""#))
     };
     assert_eq!([run("500ms", "3s"), run("2s", "3s"), run("2s", "5s")], [true, false, true]);
 }
@@ -424,7 +424,7 @@ fn dv_50_after_a_plain_sigterm_the_replica_waits_for_the_fail() {
         );
         let summary = rcsim_runner::run(&rcsim::parse(&text).expect("it is right"), &Options::seeded(1));
         assert!(
-            summary.expectations.iter().all(|it| it.held == Some(true)),
+            summary.expectations.iter().all(|it| it.held() == Some(true)),
             "{version}: {:?}",
             summary.findings
         );
@@ -437,7 +437,7 @@ fn dv_48_a_manual_failover_of_valkey_does_not_wait_for_the_retry_of_an_election(
     let rest = format!(
         r#""timeline": [ {{ "at": "2s", "crash": "n1" }},
                          {{ "at": "2s", "network": {{ "between": ["n4", "*"], "drop": "auth-req" }}, "for": "6s" }}, {force} ],
-           "expect": [ {{ "event": "promoted", "node": "n4" }} ], "until": "12s""#
+           "expect": [ {{ "event": "promoted", "node": "n4" }} ], "end": "until", "until": "12s""#
     );
     for version in all() {
         assert_eq!(holds(version, "", &rest), VALKEY.contains(&version), "{version}");

@@ -54,7 +54,7 @@ fn in_a_mixed_cluster_the_version_of_the_node_at_fault_decides() {
 #[ignore = "slow"]
 fn dv_5_the_report_of_a_replaced_master_is_not_named_after_a_weakness_that_valkey_fixed() {
     let summary =
-        run(&read("scenarios/library/nemesis-slow-voters.json"), &[("cluster.version", "valkey-9.1")], 11);
+        run(&read("scenarios/library/nemesis-slow-voters.json"), &[("cluster.version", "valkey-9.1")], 19);
     assert_eq!(names(&summary, "S19"), [Some("X-8"), Some("X-9")]);
     assert_eq!(summary.verdict, Verdict::Passed);
 }

@@ -53,8 +53,8 @@ pub struct Gateway {
     /// Set while `announce-ipv6` lasts.
     pub(crate) mapped_addresses: Option<MappedAddresses>,
     pub(crate) removals: Vec<Removal>,
-    /// The run that ended with the last reset.
-    pub(crate) ended: Option<Simulation>,
+    /// The run that ended with the last reset, and the number of writes that real clients lost in it.
+    pub(crate) ended: Option<(Simulation, u64)>,
     pub(crate) external_client: ExternalClient,
     pub(crate) pace: Pace,
     pub(crate) poll: Poll,
@@ -166,8 +166,8 @@ impl Gateway {
         self.simulation
     }
 
-    /// The cluster that the last reset has replaced, once.
-    pub fn take_ended(&mut self) -> Option<Simulation> {
+    /// The cluster that the last reset has replaced, and its [lost writes](Gateway::lost_write_count), once.
+    pub fn take_ended(&mut self) -> Option<(Simulation, u64)> {
         self.ended.take()
     }
 

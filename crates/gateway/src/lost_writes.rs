@@ -54,6 +54,11 @@ impl Gateway {
         }
     }
 
+    /// The number of the [lost writes](Gateway::lost_writes) that are known.
+    pub fn lost_write_count(&mut self) -> u64 {
+        self.known_lost_writes().0.len() as u64
+    }
+
     /// The lost writes that are known, and why there may be more.
     fn known_lost_writes(&mut self) -> (Vec<LostWrite>, Option<String>) {
         let (missing, forgotten_until_ns) = self.simulation.judged_run().missing_real_writes();

@@ -145,6 +145,7 @@ impl Gateway {
         for (token, reply) in self.timed_orders.cancel() {
             self.answer(token, reply);
         }
+        let lost_writes = self.lost_write_count();
         self.clients.disconnect_from_nodes();
         if self.real_servers.is_some() {
             simulation.with_real_servers(|servers| servers.admit_real_servers());
@@ -157,7 +158,7 @@ impl Gateway {
         self.mapped_addresses = None;
         self.order_queue.restart_time();
         (self.pace, self.external_client, self.scenario) = (pace, external_client, scenario);
-        self.ended = Some(std::mem::replace(&mut self.simulation, simulation));
+        self.ended = Some((std::mem::replace(&mut self.simulation, simulation), lost_writes));
         self.seed = self.seed.map(|_| Seed::Any(0));
         self.ports.close_further();
         self.follow_new_cluster();

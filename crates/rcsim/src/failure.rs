@@ -185,6 +185,7 @@ impl Simulation {
             _ => None,
         });
         scenario.until = last.fold(self.now(), Span::max);
+        scenario.set_end(rcsim_scenario::RunEnd::Until);
         scenario.seed = Some(self.run.seed());
         scenario
     }

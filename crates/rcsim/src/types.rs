@@ -7,13 +7,15 @@ pub use rcsim_client::program::{
     HostRequest, Outlet, OutputWriter, ProcessState, ProgramEffect, ProgramFuture, ProgramInput,
 };
 pub use rcsim_observe::application::{Application, AwaitedAnswer, Gap, Installation, PendingRequest};
+pub use rcsim_observe::assumption::{AssumedValue, EndFailure, RerunFigures, TestedAssumption, TriedEnd};
 pub use rcsim_observe::binaries::{Omission, OmissionKind};
 pub use rcsim_observe::event::Topic;
 pub use rcsim_observe::impact::{
     CompetingElections, DataLoss, DownCause, DownPhase, Downtime, Evictions, FailedOperation, FailingClient,
     FaultImpact, FaultOutcome, Impact, KeyCount, Latency, OpenSlot, OperationFailure, Repair, RepairStep,
-    RequestInterval, Requests, ShardDowntime, SlowerDisk, TrialCost, TrialOutage, TriedChange,
+    RequestInterval, Requests, ShardDowntime, TrialCost, TriedChange,
 };
+pub use rcsim_observe::outcome::{Doubt, Examined, ExpectationOutcome, LastingOutage, Subject};
 pub use rcsim_observe::reason::{
     AddressSource, Arrival, BindCause, CannotFailover, CloseCause, DamageCause, DataSource, Departure,
     EpochCause, ExitCause, FailCleared, Ignored, LinkDown, ManualFailoverKind, MigrateStage, NoMigration,
@@ -45,10 +47,10 @@ pub use rcsim_runner::{Keep, KnownWeaknesses};
 pub use rcsim_scenario::{
     ActionKind, Aim, Anchor, Answer, Argument, AuditDemand, AuditShutdown, Awaited, Bandwidth, BigKey,
     Budget, ClockSpec, Cluster, Code, Colour, ConfigFile, DataRates, DataSpec, Diagnostic, Diagnostics,
-    DiskSpec, Edge, Exercise, FailoverOption, FaultRef, FaultUnit, FsyncFault, LearnerAction, LessonStep,
-    LivenessProbe, LogMoment, LostWrites, Member, MemberRole, MessageAim, Moment, Nemesis, NemesisFault,
-    NetworkSpec, NodeOverride, NodeRole, OpenQuote, Origin, Ppm, Predecessor, ProbeCheck, ProcessSpec,
-    ProgramSpec, PublishedPort, QuantityError, Question, ReplyPattern, RequestFilter, RequestMoment,
-    RestartChange, RunEnd, Script, ScriptError, Session, Severity, ShardData, Shift, Size, SlotRange,
-    SlotRef, Variable, Vocabulary, Wire, Zones,
+    DiskSpec, Edge, Exercise, FailoverOption, FaultRef, FaultTimes, FaultUnit, FsyncFault, LearnerAction,
+    LessonStep, LivenessProbe, LogMoment, LostWrites, Member, MemberRole, MessageAim, Moment, Nemesis,
+    NemesisFault, NetworkSpec, NodeOverride, NodeRole, OpenQuote, Origin, OutageLimits, Ppm, Predecessor,
+    ProbeCheck, ProcessSpec, ProgramSpec, PublishedPort, QuantityError, Question, ReplyPattern,
+    RequestFilter, RequestMoment, RestartChange, RunEnd, Script, ScriptError, Session, Severity, ShardData,
+    Shift, Size, SlotRange, SlotRef, SpanBounds, Variable, Vocabulary, Wire, Zones,
 };

@@ -22,7 +22,7 @@ const SCENARIO: &str = r#"{
   "name": "the lock's master dies",
   "cluster": { "settings": { "cluster-node-timeout": "1s" } },
   "timeline": [{ "at": "2500ms", "crash": "master-of:{lock}" }],
-  "until": "15s"
+  "until": "15s", "end": "until"
 }"#;
 
 async fn worker(mut redis: impl ConnectionLike, jobs: &Mutex<u32>, length: Duration) -> Result {

@@ -54,7 +54,7 @@ impl RunOutline {
         RunOutline {
             verdict: summary.verdict,
             findings: summary.findings.iter().map(|finding| (finding.id.clone(), finding.known_as)).collect(),
-            expectations: summary.expectations.iter().map(|expectation| expectation.held).collect(),
+            expectations: summary.expectations.iter().map(|expectation| expectation.held()).collect(),
         }
     }
 }
@@ -214,7 +214,7 @@ fn describe(model: &Summary, binary: &Summary) -> String {
         }
     }
     for (one, other) in
-        model.expectations.iter().zip(&binary.expectations).filter(|(one, other)| one.held != other.held)
+        model.expectations.iter().zip(&binary.expectations).filter(|(one, other)| one.held() != other.held())
     {
         text += &format!("  {}\n    model: {}\n    binary: {}\n", one.text, one.seen, other.seen);
     }

@@ -259,7 +259,7 @@ fn competing_elections_are_named_with_what_to_vary() {
         let mut plan = plan(false, &[], json!([{ "at": "1s", "crash": crashed }]));
         plan["cluster"]["masters"] = json!(11);
         let row = Report::of(plan, 1, &Servers::default()).row("elections");
-        assert_eq!(row.contains("milliseconds decide") && row.contains("disk.fsync"), competes, "{row}");
+        assert_eq!(row.contains("shards competed for votes"), competes, "{row}");
     }
 }
 

@@ -11,7 +11,7 @@ const NOT_DRAWN: &[(&str, &str)] = &[
     ("it changes nothing in a run", "$schema format description lesson log exercise wire timeline.origin"),
     (
         "it decides the verdict, and no figure of the closing lines",
-        "expect known-weaknesses timeline.check timeline.command.reply timeline.cli.exit timeline.cli.prints
+        "expect known-weaknesses generated timeline.check timeline.command.reply timeline.cli.exit timeline.cli.prints
          timeline.sh.exit timeline.sh.prints timeline.exec.exit timeline.exec.prints timeline.exec.background",
     ),
     (
@@ -23,7 +23,7 @@ const NOT_DRAWN: &[(&str, &str)] = &[
     ),
     ("it sends the commands of the drawn half-moved slot and of the drawn reshard", "timeline.move-slot"),
     ("it changes only the files that a program finds", "timeline.exec.persistent"),
-    ("the client must see the whole run", "end budget cluster.formed"),
+    ("the client must see the whole run", "budget cluster.formed"),
     ("only Rust code can drive such a host; it shares its ledger with `exec`", "hosts"),
     ("a cluster without a safeguard loses writes for no allowed cause", "cluster.without"),
     (

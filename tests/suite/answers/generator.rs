@@ -34,6 +34,7 @@ pub(super) fn without_faults() -> Value {
             "name": "app", "workload": "lists", "keys": KEYS, "rate": "120/s", "concurrency": 500, "retries": 0, "timeout": "300ms",
         }],
         "until": millis(UNTIL_MS),
+        "end": "until",
     })
 }
 

@@ -37,7 +37,7 @@ fn assert_both_show(keys: &str, events: &str) {
 #[ignore = "needs server binaries"]
 fn binary_shows_the_events_of_a_failover() {
     assert_both_show(
-        r#""timeline": [{ "at": "100ms", "crash": "n1" }, { "at": "3800ms", "restart": "n1" }], "until": "6s""#,
+        r#""timeline": [{ "at": "100ms", "crash": "n1" }, { "at": "3800ms", "restart": "n1" }], "until": "6s", "end": "until""#,
         "link-down pfail failure-report fail fail-received state-fail election-scheduled election-started vote-granted
         vote-denied vote-sent vote-received election-won config-epoch-changed promoted config-saved role-seen slots-moved
         state-ok started link-up reconfigured fail-cleared failure-report-withdrawn",
@@ -52,7 +52,7 @@ fn binary_shows_the_events_of_an_operator_s_commands() {
             { "at": "100ms", "command": { "node": "n5", "argv": ["CLUSTER", "FAILOVER"] } },
             { "at": "1s", "command": { "node": "n6", "argv": ["CLUSTER", "RESET", "HARD"] } },
             { "at": "2s", "command": { "node": "n6", "argv": ["CLUSTER", "MEET", "ip-of:n1", "6379"] } }
-        ], "until": "4s""#,
+        ], "until": "4s", "end": "until""#,
         "manual-failover-requested manual-failover-paused manual-failover-offset manual-failover-caught-up
         manual-failover-ended promoted identity-changed node-removed id-mismatch node-added handshake-completed",
     );
@@ -61,7 +61,7 @@ fn binary_shows_the_events_of_an_operator_s_commands() {
 #[test]
 #[ignore = "needs server binaries"]
 fn binary_saves_a_new_epoch_and_omits_its_broadcast_only_in_older_releases_dv_44() {
-    let text = r#"{ "name": "x", "cluster": { "masters": 3, "replicas": 0 }, "until": "6s",
+    let text = r#"{ "name": "x", "cluster": { "masters": 3, "replicas": 0 }, "until": "6s", "end": "until",
         "timeline": [{ "at": "3s", "command": { "node": "n1", "argv": ["CLUSTER", "BUMPEPOCH"] } }] }"#;
     for path in binaries() {
         let servers = Servers::all(&path).unwrap();

@@ -27,7 +27,7 @@ fn compare_ledger_with_reads(path: &Path, settings: &str, faults: &str) -> BTree
     let read = |key| format!(r#"{{ "at": "8s", "cli": "-c -h n2 LRANGE {{basket:0}}:{key} 0 -1" }}"#);
     let reads = [0, 1, 2].map(read).join(", ");
     let keys = format!(
-        r#""cluster": {{ "settings": {{ "cluster-node-timeout": "1s", {settings} }} }}, "until": "8100ms",
+        r#""cluster": {{ "settings": {{ "cluster-node-timeout": "1s", {settings} }} }}, "until": "8100ms", "end": "until",
         "clients": [ {{ "name": "c1", "workload": "lists", "prefix": "basket", "group": 3, "keys": 3, "reads": "0/1",
             "rate": "50/s", "near": "n1" }} ],
         "timeline": [ {faults}, {reads} ]"#
@@ -74,7 +74,7 @@ fn binary_snapshots_and_files_with_every_type_can_be_read() {
         .map(client)
         .join(", ");
     let keys = format!(
-        r#""cluster": {{ "replicas": 0, "settings": {{ "appendonly": "yes", "appendfsync": "always" }} }}, "until": "2500ms",
+        r#""cluster": {{ "replicas": 0, "settings": {{ "appendonly": "yes", "appendfsync": "always" }} }}, "until": "2500ms", "end": "until",
         "clients": [ {clients} ], "expect": [ {{ "event": "aof-rewritten" }}, {{ "lost-acknowledged-writes": 0 }} ],
         "timeline": [ {{ "at": "1s", "command": {{ "node": "n1", "argv": ["BGREWRITEAOF"] }} }}, {{ "at": "2s", "crash": "n1" }} ]"#
     );
@@ -89,7 +89,7 @@ fn binary_snapshots_and_files_with_every_type_can_be_read() {
 #[ignore = "needs server binaries"]
 fn binary_evictions_are_named_and_are_no_lost_writes_ev_2() {
     // Every server needs more than this limit for itself, so it evicts all keys.
-    let keys = r#""cluster": { "replicas": 0, "settings": { "maxmemory-policy": "allkeys-lru" } }, "until": "2s",
+    let keys = r#""cluster": { "replicas": 0, "settings": { "maxmemory-policy": "allkeys-lru" } }, "until": "2s", "end": "until",
         "clients": [ { "name": "c1", "workload": "counters", "keys": 20, "reads": "0/1" } ],
         "timeline": [ { "at": "1s", "command": { "node": "n1", "argv": ["CONFIG", "SET", "maxmemory", "1"] } } ],
         "expect": [ { "event": "key-evicted", "node": "n1" }, { "lost-acknowledged-writes": 0 } ]"#;
@@ -99,7 +99,7 @@ fn binary_evictions_are_named_and_are_no_lost_writes_ev_2() {
 #[test]
 #[ignore = "needs server binaries"]
 fn binary_replica_with_a_key_that_its_master_lacks_is_a_finding_s14() {
-    let keys = r#""cluster": { "settings": { "enable-debug-command": "yes" } }, "until": "2s",
+    let keys = r#""cluster": { "settings": { "enable-debug-command": "yes" } }, "until": "2s", "end": "until",
         "timeline": [ { "at": "1s", "command": { "node": "n4", "argv": ["DEBUG", "POPULATE", "1"] } } ]"#;
     for path in binaries() {
         let findings = run(&path, keys).findings;
@@ -112,7 +112,7 @@ fn binary_replica_with_a_key_that_its_master_lacks_is_a_finding_s14() {
 fn binary_data_is_not_compared_in_the_middle_of_a_slow_script_but_after_it_s14() {
     // The second DEBUG DIGEST makes a comparison due just when the script has deleted the key, and yields.
     let keys = r#""cluster": { "masters": 1, "settings": { "enable-debug-command": "yes", "busy-reply-threshold": "1" } },
-        "until": "3s", "timeline": [
+        "until": "3s", "end": "until", "timeline": [
         { "at": "400ms", "command": { "node": "n1", "argv": ["SET", "a", "1"] } },
         { "at": "500ms", "slow": { "node": "n1", "loop": "10ms" }, "for": "1500ms" },
         { "at": "500ms", "command": { "node": "n2", "argv": ["DEBUG", "DIGEST"] } },
@@ -130,7 +130,7 @@ fn binary_data_is_not_compared_in_the_middle_of_a_slow_script_but_after_it_s14()
 #[test]
 #[ignore = "needs server binaries"]
 fn binary_whose_child_is_killed_reports_a_failed_save_like_the_model_rb_3() {
-    let keys = r#""cluster": { "masters": 1 }, "process": { "save-per-key": "300ms" }, "until": "1s", "timeline": [
+    let keys = r#""cluster": { "masters": 1 }, "process": { "save-per-key": "300ms" }, "until": "1s", "end": "until", "timeline": [
         { "at": "400ms", "command": { "node": "n1", "argv": ["SET", "a", "1"] } },
         { "at": "500ms", "command": { "node": "n1", "argv": ["BGSAVE"] } },
         { "at": "600ms", "crash": "n1", "child": true } ], "expect": [{ "event": "rdb-save-failed", "count": 1 }]"#;
@@ -141,7 +141,7 @@ fn binary_whose_child_is_killed_reports_a_failed_save_like_the_model_rb_3() {
 #[ignore = "needs server binaries"]
 fn binary_atomic_slot_migration_is_seen_if_the_server_has_it_dv_58() {
     // A server knows at most one of the two commands.
-    let keys = r#""clients": [ { "name": "c1" } ], "until": "3s", "expect": [ { "lost-acknowledged-writes": 0 } ],
+    let keys = r#""clients": [ { "name": "c1" } ], "until": "3s", "end": "until", "expect": [ { "lost-acknowledged-writes": 0 } ],
         "timeline": [
             { "at": "1s", "command": { "node": "n1", "argv": ["CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", "0", "2000", "NODE", "id-of:n2"] } },
             { "at": "1s", "command": { "node": "n2", "argv": ["CLUSTER", "MIGRATION", "IMPORT", "0", "2000"] } } ]"#;
@@ -157,7 +157,7 @@ fn binary_atomic_slot_migration_is_seen_if_the_server_has_it_dv_58() {
 #[test]
 #[ignore = "needs server binaries"]
 fn binary_waits_for_a_stalled_disk_to_truncate_its_append_only_file() {
-    let keys = r#""cluster": { "masters": 1, "replicas": 0, "settings": { "appendonly": "yes" } }, "until": "15s",
+    let keys = r#""cluster": { "masters": 1, "replicas": 0, "settings": { "appendonly": "yes" } }, "until": "15s", "end": "until",
         "clients": [ { "name": "c1", "keys": 1 } ],
         "timeline": [ { "at": "1s", "disk": { "node": "n1", "write": "stall" }, "for": "10s" },
             { "at": "4s", "power-off": "n1", "for": "1ms" } ],
@@ -172,7 +172,7 @@ fn binary_waits_for_a_stalled_disk_to_truncate_its_append_only_file() {
 #[ignore = "needs server binaries"]
 fn binary_misses_an_fsync_only_after_its_clock_is_set_back() {
     let text = r#"{ "name": "x", "cluster": { "masters": 1, "replicas": 0, "settings": { "appendonly": "yes" } },
-        "until": "5s", "timeline": [
+        "until": "5s", "end": "until", "timeline": [
             { "at": "100ms", "command": { "node": "n1", "argv": ["INCR", "k"] } },
             { "at": "200ms", "command": { "node": "n1", "argv": ["INCR", "k"] } },
             { "at": "300ms", "command": { "node": "n1", "argv": ["BGREWRITEAOF"] } },

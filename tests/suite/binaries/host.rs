@@ -28,7 +28,7 @@ fn assert_passes(servers: &Servers, version: Version, settings: &str, keys: &str
     let scenario = rcsim::parse(&format!(r#"{{ "name": "test", "cluster": {cluster}, {keys} }}"#)).unwrap();
     let run = binaries::run(&scenario, &Options::seeded(1), servers).unwrap();
     let summary = &run.summary;
-    let failed: Vec<_> = summary.expectations.iter().filter(|it| it.held != Some(true)).collect();
+    let failed: Vec<_> = summary.expectations.iter().filter(|it| it.held() != Some(true)).collect();
     let passed = summary.verdict == Verdict::Passed && failed.is_empty();
     assert!(passed, "{:?}\n{}\n{failed:#?}", run.binaries.binaries, rcsim::verdict_line(summary));
     run.binaries.binaries[0].judged_as
@@ -54,8 +54,9 @@ fn binary_masters_are_replaced_after_each_fault_that_silences_them() {
     ] {
         let expect =
             r#"{ "event": "promoted", "node": "n4" }, { "role": { "node": "n1", "is": "replica" } }"#;
-        let keys =
-            format!(r#""timeline": [{{ "at": "1s", {fault} }}], "expect": [{expect}], "until": "10s""#);
+        let keys = format!(
+            r#""timeline": [{{ "at": "1s", {fault} }}], "expect": [{expect}], "until": "10s", "end": "until""#
+        );
         assert_passes_with_each_binary("", &keys);
     }
 }
@@ -69,7 +70,9 @@ fn binary_power_loss_keeps_acknowledged_writes_only_if_fsync_is_honest() {
             r#"{fault} {{ "at": "3s", "power-off": ["n1", "n4"] }}, {{ "at": "4s", "restart": ["n1", "n4"] }}"#
         );
         let expect = format!(r#"{{ "lost-acknowledged-writes": {lost} }}"#);
-        let keys = format!(r#"{CLIENT}, "timeline": [{timeline}], "expect": [{expect}], "until": "9s""#);
+        let keys = format!(
+            r#"{CLIENT}, "timeline": [{timeline}], "expect": [{expect}], "until": "9s", "end": "until""#
+        );
         assert_passes_with_each_binary(r#", "appendonly": "yes", "appendfsync": "always""#, &keys);
     }
 }
@@ -84,7 +87,7 @@ fn binary_reports_a_full_disk_and_sees_a_clock_jump() {
         { "at": "2200ms", "command": { "node": "n1", "argv": ["SET", "b", "1", "EX", "20"] }, "reply": "OK" },
         { "at": "3s", "clock": { "node": "n1", "jump": "+30s" } },
         { "at": "3100ms", "command": { "node": "n1", "argv": ["TTL", "b"] }, "reply": { "contains": "-2" } }
-    ], "until": "8s""#;
+    ], "until": "8s", "end": "until""#;
     assert_passes_with_each_binary("", keys);
 }
 
@@ -108,7 +111,7 @@ const LASTING_MISCONF: &str = r#""process": { "save-per-key": "100ms" }, "timeli
     { "at": "2050ms", "disk": { "node": "n1", "full": true }, "for": "400ms" },
     { "at": "2100ms", "command": { "node": "n1", "argv": ["SET", "b", "1"] }, "reply": "OK" },
     { "at": "8s", "command": { "node": "n1", "argv": ["SET", "b", "2"] }, "reply": { "error": "MISCONF" } }
-], "expect": [{ "event": "aof-rewritten" }], "until": "9s""#;
+], "expect": [{ "event": "aof-rewritten" }], "until": "9s", "end": "until""#;
 
 #[test]
 #[ignore = "needs server binaries"]
@@ -119,7 +122,7 @@ fn binary_master_drops_a_paused_replica_when_the_buffers_are_full() {
             r#""timeline": [
                 {{ "at": "1s", "pause": "n4", "for": "3s" }},
                 {{ "every": "100ms", "from": "1100ms", "to": "{writes_end}", "command": {{ "node": "n1", "argv": {write} }} }}
-            ], "expect": [{{ "event": "full-resync", "node": "n1", "count": {drops} }}], "until": "8s""#
+            ], "expect": [{{ "event": "full-resync", "node": "n1", "count": {drops} }}], "until": "8s", "end": "until""#
         )
     };
     let limit = r#", "client-output-buffer-limit": "replica 1mb 0 0", "repl-backlog-size": "1mb""#;
@@ -140,7 +143,7 @@ fn binary_answers_loading_while_it_loads_slowly() {
             {{ "at": "4s", "restart": "n4" }},
             {{ "at": "4500ms", "command": {{ "node": "n4", "argv": ["DBSIZE"] }}, "reply": {{ "error": "LOADING" }} }},
             {{ "at": "7s", "command": {{ "node": "n4", "argv": ["DBSIZE"] }}, "reply": {{ "contains": "500" }} }}
-        ], "until": "8s""#
+        ], "until": "8s", "end": "until""#
     );
     assert_passes_with_each_binary("", &keys);
 }
@@ -160,7 +163,7 @@ fn binary_and_model_replicate_fail_over_and_migrate_keys_in_both_directions() {
             {{ "event": "full-resync", "node": "n4" }},
             {{ "lost-acknowledged-writes": {{ "at-most": 1 }} }},
             {{ "state": "converged" }}
-        ], "until": "15s""#
+        ], "until": "15s", "end": "until""#
     );
     for path in binaries() {
         let version = assert_passes(&on_nodes(&["n1", "n2"], &path), Version::default(), "", &keys);

@@ -21,7 +21,7 @@ fn finding_ids(run: &Run) -> Vec<&str> {
 #[test]
 #[ignore = "needs server binaries"]
 fn binary_failover_is_judged_by_every_invariant() {
-    let keys = r#""cluster": { "settings": { "cluster-node-timeout": "1s" } }, "until": "8s",
+    let keys = r#""cluster": { "settings": { "cluster-node-timeout": "1s" } }, "until": "8s", "end": "until",
         "timeline": [ { "at": "1s", "crash": "n1" } ], "expect": [ { "event": "promoted", "count": 1 } ]"#;
     for run in runs(keys) {
         assert_eq!((run.summary.verdict, finding_ids(&run)), (Verdict::Passed, vec![]));
@@ -33,7 +33,7 @@ fn binary_failover_is_judged_by_every_invariant() {
 #[ignore = "needs server binaries"]
 fn binary_assertion_is_a_finding_with_its_report_cm_21() {
     // A replica accepts a slot, and then asserts that it has none.
-    let keys = r#""until": "1100ms", "timeline": [
+    let keys = r#""until": "1100ms", "end": "until", "timeline": [
             { "at": "1s", "command": { "node": "n4", "argv": ["CLUSTER", "DELSLOTS", "0"] } },
             { "at": "1001ms", "command": { "node": "n4", "argv": ["CLUSTER", "ADDSLOTS", "0"] } },
             { "at": "1002ms", "command": { "node": "n4", "argv": ["CLUSTER", "REPLICATE", "id-of:n2"] } } ]"#;
@@ -52,7 +52,7 @@ fn binary_assertion_is_a_finding_with_its_report_cm_21() {
 #[test]
 #[ignore = "needs server binaries"]
 fn binary_hang_after_a_late_ping_has_its_stack_and_is_known_x_71() {
-    let keys = r#""until": "7s", "timeline": [
+    let keys = r#""until": "7s", "end": "until", "timeline": [
             { "at": "1s", "crash": "n4" },
             { "at": "1s", "network":
                 { "between": ["n4", "n3"], "one-way": true, "messages": "ping", "count": 1, "latency": "5s" } },
@@ -74,7 +74,7 @@ fn binary_hang_after_a_late_ping_has_its_stack_and_is_known_x_71() {
 #[test]
 #[ignore = "needs server binaries"]
 fn binary_crash_that_a_command_orders_is_no_finding() {
-    let keys = r#""cluster": { "settings": { "enable-debug-command": "yes" } }, "until": "2s",
+    let keys = r#""cluster": { "settings": { "enable-debug-command": "yes" } }, "until": "2s", "end": "until",
         "timeline": [
             { "at": "1s", "command": { "node": "n4", "argv": ["DEBUG", "SEGFAULT"] } },
             { "at": "1s", "command": { "node": "n5", "argv": ["DEBUG", "ASSERT"] } },
@@ -88,9 +88,10 @@ fn binary_crash_that_a_command_orders_is_no_finding() {
 #[test]
 #[ignore = "needs server binaries"]
 fn binary_expectation_about_a_hidden_event_neither_passes_nor_fails() {
-    let keys = r#""until": "1s", "expect": [ { "never": "packet-ignored" }, { "never": "fail" } ]"#;
+    let keys =
+        r#""until": "1s", "end": "until", "expect": [ { "never": "packet-ignored" }, { "never": "fail" } ]"#;
     for run in runs(keys).take(1) {
-        let held: Vec<Option<bool>> = run.summary.expectations.iter().map(|it| it.held).collect();
+        let held: Vec<Option<bool>> = run.summary.expectations.iter().map(|it| it.held()).collect();
         assert_eq!((held, run.summary.verdict), (vec![None, Some(true)], Verdict::Vacuous));
         assert_eq!(run.binaries.unjudged_expectations[0].id, "expect-1");
     }
@@ -99,7 +100,7 @@ fn binary_expectation_about_a_hidden_event_neither_passes_nor_fails() {
 #[test]
 #[ignore = "needs server binaries"]
 fn binary_is_not_blamed_for_an_entry_whose_trigger_is_hidden() {
-    let keys = r#""until": "1s", "timeline": [ { "when": { "event": "packet-ignored" }, "crash": "n1" } ],
+    let keys = r#""until": "1s", "end": "until", "timeline": [ { "when": { "event": "packet-ignored" }, "crash": "n1" } ],
         "expect": [ { "role": { "node": "n4", "is": "master" } } ]"#;
     for run in runs(keys).take(1) {
         assert_eq!((run.summary.verdict, finding_ids(&run)), (Verdict::Vacuous, vec![]));
@@ -113,7 +114,7 @@ fn binary_is_not_blamed_for_an_entry_whose_trigger_is_hidden() {
 fn binary_of_later_redis_crashes_when_it_loses_a_key_while_writes_are_paused() {
     // The key `b` is in slot 3300.
     let keys = r#""cluster": { "masters": 3, "replicas": 1, "settings": { "cluster-node-timeout": "1s" } },
-        "until": "2s", "timeline": [
+        "until": "2s", "end": "until", "timeline": [
             { "at": "100ms", "command": { "node": "n1", "argv": ["SET", "b", "1"] } },
             { "at": "200ms", "command": { "node": "n1", "argv": ["CLIENT", "PAUSE", "9000", "WRITE"] } },
             { "at": "300ms", "command": { "node": "n2", "argv": ["CLUSTER", "BUMPEPOCH"] } },
@@ -135,7 +136,7 @@ fn binary_of_later_redis_crashes_when_it_loses_a_key_while_writes_are_paused() {
 #[test]
 #[ignore = "needs server binaries"]
 fn binary_of_valkey_marks_a_node_failed_alone_after_a_restart_w_x_9() {
-    let keys = r#""cluster": { "settings": { "cluster-node-timeout": "1s" } }, "until": "4s", "timeline": [
+    let keys = r#""cluster": { "settings": { "cluster-node-timeout": "1s" } }, "until": "4s", "end": "until", "timeline": [
             { "at": "100ms", "crash": "n1" },
             { "at": "200ms", "partition": [["n1"], ["n5"]] },
             { "at": "300ms", "restart": "n1" } ]"#;
@@ -163,7 +164,7 @@ fn binary_crash_at_an_unsaved_vote_loses_the_vote_x_20() {
 #[test]
 #[ignore = "needs server binaries"]
 fn binary_handshake_is_seen_to_expire_in_time_hs_8() {
-    let keys = r#""cluster": { "settings": { "cluster-node-timeout": "1s" } }, "until": "2300ms",
+    let keys = r#""cluster": { "settings": { "cluster-node-timeout": "1s" } }, "until": "2300ms", "end": "until",
         "timeline": [ { "at": "1s", "command": { "node": "n1", "argv": ["CLUSTER", "MEET", "10.9.9.9", "6379"] } } ],
         "expect": [ { "event": "node-removed", "reason": "handshake-timeout", "count": 1 } ]"#;
     for run in runs(keys) {
@@ -180,7 +181,9 @@ fn binary_gossip_in_a_meet_is_no_finding() {
         )
     };
     let meets = ["e1", "e2", "e3"].map(meet).join(", ");
-    for run in runs(&format!(r#""cluster": {{ "extra": 3 }}, "timeline": [{meets}], "until": "2s""#)) {
+    for run in
+        runs(&format!(r#""cluster": {{ "extra": 3 }}, "timeline": [{meets}], "until": "2s", "end": "until""#))
+    {
         assert_eq!(finding_ids(&run), [""; 0]);
     }
 }
@@ -190,7 +193,7 @@ fn binary_gossip_in_a_meet_is_no_finding() {
 fn binary_session_explains_the_loss_of_a_key_that_it_deletes_unless_it_is_not_followed() {
     for (name, findings) in [("a", vec![]), ("random-a", vec!["S10"])] {
         let keys = format!(
-            r#""cluster": {{ "masters": 1, "replicas": 0 }}, "until": "600ms",
+            r#""cluster": {{ "masters": 1, "replicas": 0 }}, "until": "600ms", "end": "until",
             "clients": [ {{ "name": "c1", "workload": "lists", "prefix": "k", "keys": 1, "rate": "50/s" }} ],
             "timeline": [ {{ "at": "300ms", "command": {{ "node": "n1", "argv": ["session:{name}", "FLUSHALL"] }} }} ]"#
         );
@@ -205,7 +208,7 @@ fn binary_session_explains_the_loss_of_a_key_that_it_deletes_unless_it_is_not_fo
 fn binary_killed_after_its_aof_was_switched_off_may_lose_the_later_writes() {
     let keys = r#""cluster": { "masters": 1, "replicas": 0,
             "settings": { "cluster-node-timeout": "2s", "appendonly": "yes", "appendfsync": "always" } },
-        "clients": [ { "name": "c1", "rate": "10/s" } ], "until": "8s",
+        "clients": [ { "name": "c1", "rate": "10/s" } ], "until": "8s", "end": "until",
         "timeline": [ { "at": "2s", "command": { "node": "n1", "argv": ["CONFIG", "SET", "appendonly", "no"] } },
             { "at": "4s", "crash": "n1" }, { "at": "4100ms", "restart": "n1" } ]"#;
     for run in runs(keys) {
@@ -219,7 +222,7 @@ fn binary_slow_save_delays_a_sync_and_is_as_old_as_its_fork_rb_2() {
     let keys = r#""cluster": { "masters": 1, "settings":
             { "cluster-node-timeout": "1s", "repl-timeout": "3", "repl-ping-replica-period": "1", "repl-diskless-sync-delay": "0" } },
         "clients": [{ "name": "c1", "keys": 20, "rate": "20/s", "reads": "0/1" }],
-        "process": { "save-per-key": "1s" }, "until": "28s", "timeline": [
+        "process": { "save-per-key": "1s" }, "until": "28s", "end": "until", "timeline": [
             { "at": "4s", "command": { "node": "n1", "argv": ["BGSAVE"] } },
             { "at": "5s", "crash": "n2", "for": "100ms" },
             { "at": "26s", "crash": "n1", "for": "100ms" } ]"#;
@@ -232,7 +235,7 @@ fn binary_slow_save_delays_a_sync_and_is_as_old_as_its_fork_rb_2() {
 #[test]
 #[ignore = "needs server binaries"]
 fn binary_reply_of_the_wrong_type_fails_a_single_run() {
-    let keys = r#""cluster": { "settings": { "rename-command": "BLPOP '' STRLEN BLPOP" } }, "until": "2s",
+    let keys = r#""cluster": { "settings": { "rename-command": "BLPOP '' STRLEN BLPOP" } }, "until": "2s", "end": "until",
         "timeline": [ { "at": "1s", "command": { "node": "n1", "argv": ["BLPOP", "b"] } } ]"#;
     for run in runs(keys) {
         assert_eq!((run.summary.verdict, finding_ids(&run)), (Verdict::Violated, vec!["S31"]));

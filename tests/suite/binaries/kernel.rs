@@ -38,7 +38,7 @@ impl Program {
     fn simulate(&self, seed: u64, timeline: &str) -> (String, BTreeSet<String>) {
         let cluster = r#""masters": 1, "replicas": 0, "formed": false"#;
         let text = format!(
-            r#"{{ "name": "test", "cluster": {{ {cluster} }}, "timeline": [{timeline}], "until": "10s" }}"#
+            r#"{{ "name": "test", "cluster": {{ {cluster} }}, "timeline": [{timeline}], "until": "10s", "end": "until" }}"#
         );
         let report = binaries::run(&rcsim::parse(&text).unwrap(), &Options::seeded(seed), &self.servers)
             .unwrap()

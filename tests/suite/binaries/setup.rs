@@ -29,7 +29,8 @@ fn reply(cluster: &mut Simulation, node: &str, command: &str) -> String {
 
 fn run_cluster(cluster: &str, servers: &Servers) -> Result<binaries::Run, Error> {
     let scenario =
-        rcsim::parse(&format!(r#"{{ "name": "x", "cluster": {cluster}, "until": "1s" }}"#)).unwrap();
+        rcsim::parse(&format!(r#"{{ "name": "x", "cluster": {cluster}, "until": "1s", "end": "until" }}"#))
+            .unwrap();
     binaries::run(&scenario, &Options::seeded(1), servers)
 }
 
@@ -125,7 +126,7 @@ fn binary_keeps_a_rewritten_configuration_only_in_a_writable_file() {
     let servers = first_binary();
     for (access, is_kept) in [("writable", true), ("read-only", false), ("none", false)] {
         let text = format!(
-            r#"{{ "name": "x", "cluster": {{ "masters": 1, "replicas": 0, "config-file": "{access}" }}, "until": "1s" }}"#
+            r#"{{ "name": "x", "cluster": {{ "masters": 1, "replicas": 0, "config-file": "{access}" }}, "until": "1s", "end": "until" }}"#
         );
         let mut cluster = Simulation::from_scenario_with(&rcsim::parse(&text).unwrap(), 1, &servers).unwrap();
         reply(&mut cluster, "n1", "CONFIG SET maxmemory 123456789");
@@ -191,7 +192,8 @@ fn binary_is_refused_with_the_reason_if_the_scenario_needs_the_model() {
 fn binary_replica_without_its_masters_password_starts_in_sync_like_the_model() {
     let cluster = r#"{ "masters": 1, "settings": { "requirepass": "x", "cluster-node-timeout": "1s" } }"#;
     let scenario =
-        rcsim::parse(&format!(r#"{{ "name": "x", "cluster": {cluster}, "until": "1s" }}"#)).unwrap();
+        rcsim::parse(&format!(r#"{{ "name": "x", "cluster": {cluster}, "until": "1s", "end": "until" }}"#))
+            .unwrap();
     let mut cluster = Simulation::from_scenario_with(&scenario, 1, &first_binary()).unwrap();
     assert_eq!(cluster.holds(State::ReplicasAttached), Ok(()));
     assert!(reply(&mut cluster, "n2", "PING").contains("NOAUTH"));

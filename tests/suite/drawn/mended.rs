@@ -200,7 +200,7 @@ fn a_node_that_forgot_a_master_has_no_owner_for_its_slots_and_misses_its_vote() 
         [(r#""replicas": 0"#, ""), (r#""version": "redis-7.4""#, r#", { "at": "5s", "crash": "n2" }"#)]
     {
         let found = signatures(&format!(
-            r#""cluster": {{ {cluster}, "settings": {{ "cluster-node-timeout": "2s" }} }}, "until": "50s", "timeline": [
+            r#""cluster": {{ {cluster}, "settings": {{ "cluster-node-timeout": "2s" }} }}, "end": "until", "until": "50s", "timeline": [
             {{ "at": "1s", "command": {{ "node": "n3", "argv": ["CLUSTER", "FORGET", "id-of:n1"] }} }}{more}]"#
         ));
         assert!(!found.is_empty() && found.iter().all(|it| it.contains("HS-04")), "{found:?}");

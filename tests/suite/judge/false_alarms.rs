@@ -19,7 +19,13 @@ fn what_real_servers_do_is_no_failure() {
     let files = repository::files("tests/data/false-alarms", ".json");
     assert!(files.len() >= 12, "{files:?}");
     let lines = on_threads(2, &files, |path| {
-        let scenario = parse(&repository::read(path), "a false alarm");
+        let text = repository::read(path);
+        let mut scenario = parse(&text, "a false alarm");
+        // They come from the search, and were shrunk to the time that their finding needs.
+        scenario.generated = true;
+        if text.contains(r#""until""#) && !text.contains(r#""end""#) {
+            scenario.set_end(rcsim_scenario::RunEnd::Until);
+        }
         let seed = scenario.seed.expect("the file has its seed");
         let summary = rcsim_runner::run(&scenario, &Options { keep: Keep::Nothing, ..Options::seeded(seed) });
         assert_eq!(summary.verdict, Verdict::Passed, "{path}: {:?}", summary.findings);

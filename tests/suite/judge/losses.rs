@@ -143,13 +143,13 @@ fn a_slow_snapshot_is_as_old_as_its_fork_whatever_the_clock_does_rb_2() {
 
 #[test]
 fn a_replica_that_has_not_taken_over_is_not_blamed() {
-    let keys = r#""timeline": [{ "at": "1s", "crash": "n4", "for": "1s" }, { "at": "3s", "crash": "n1" }], "until": "4s""#;
+    let keys = r#""timeline": [{ "at": "1s", "crash": "n4", "for": "1s" }, { "at": "3s", "crash": "n1" }], "end": "until", "until": "4s""#;
     assert_eq!(causes(keys), [("no-copy-left", vec!["appendonly", "WAIT"])]);
 }
 
 #[test]
 fn a_lone_master_with_an_emptied_disk_needs_neither_an_aof_nor_a_later_restart() {
-    let keys = r#""cluster": { "replicas": 0 }, "until": "4s",
+    let keys = r#""cluster": { "replicas": 0 }, "end": "until", "until": "4s",
         "timeline": [{ "at": "1s", "crash": "n1" }, { "at": "2s", "restart": "n1", "disk": "empty" }]"#;
     assert_eq!(causes(keys), [("empty-successor", vec!["a replica on another host"])]);
 }

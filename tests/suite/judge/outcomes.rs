@@ -44,28 +44,27 @@ fn a_scenario_without_until_continues_until_its_recovery_is_judged() {
 }
 
 #[test]
-fn a_run_that_its_author_ends_early_passes_and_says_what_it_did_not_judge() {
+fn a_run_that_its_author_ends_in_an_outage_is_inconclusive_and_says_what_it_did_not_judge() {
     let by_option = Options { until_ns: Some(60 * SECOND_NS), ..Options::seeded(1) };
-    for mut summary in
-        [run(STAYS_DOWN, &[("until", "60s")]), rcsim_runner::run(&parse(STAYS_DOWN), &by_option)]
-    {
-        assert_eq!((summary.verdict, summary.sim_ns), (Verdict::Passed, 60 * SECOND_NS));
+    for summary in [
+        run(STAYS_DOWN, &[("until", "60s"), ("end", "until")]),
+        rcsim_runner::run(&parse(STAYS_DOWN), &by_option),
+    ] {
+        assert_eq!((summary.verdict, summary.sim_ns), (Verdict::Vacuous, 60 * SECOND_NS));
         assert_eq!(why_unjudged(&summary, "L2"), Some("the run ended 16.7 s too early"));
         assert_eq!(why_unjudged(&summary, "S1"), None);
-        rcsim_runner::require_judged(&mut summary);
-        assert_eq!(summary.verdict, Verdict::Vacuous);
     }
 }
 
 #[test]
-fn clients_and_expectations_keep_their_period() {
+fn clients_keep_their_period_and_expectations_cover_the_wait() {
     let expect = ("expect", r#"[{ "availability": "1/10" }, { "event": "promoted" }]"#);
     let crash = ("timeline", r#"[{ "at": "59s", "crash": "n1" }]"#);
     let keys = [("clients", r#"[{ "name": "c1", "rate": "10/s" }]"#), expect, crash];
     let long = run(HEALTHY, &keys);
-    let short = run(HEALTHY, &[&keys[..], &[("until", "60s")]].concat());
+    let short = run(HEALTHY, &[&keys[..], &[("until", "60s"), ("end", "until")]].concat());
     assert_eq!((long.failovers.len(), long.ending.outages.len(), short.ending.outages.len()), (1, 0, 1));
-    assert_eq!(long.expectations, short.expectations);
+    assert_eq!([&long, &short].map(|run| run.expectations[1].held() == Some(true)), [true, false]);
     assert_eq!((long.clients.ok, long.availability), (short.clients.ok, short.availability));
     assert_eq!((long.client_failures, long.faults), (short.client_failures, short.faults));
 }
@@ -120,10 +119,10 @@ fn a_run_waits_for_a_program_that_soon_ends() {
 }
 
 #[test]
-fn a_budget_that_covers_only_the_period_leaves_the_verdict_alone() {
-    let events = run(STAYS_DOWN, &[("until", "60s")]).events + 10;
+fn a_budget_that_covers_only_the_period_does_not_make_the_verdict_unknown() {
+    let events = run(STAYS_DOWN, &[("until", "60s"), ("end", "until")]).events + 10;
     let summary = run(STAYS_DOWN, &[("budget.events", &events.to_string())]);
-    assert_eq!(summary.verdict, Verdict::Passed);
+    assert_eq!(summary.verdict, Verdict::Vacuous, "the cluster is still down");
     assert!(why_unjudged(&summary, "L2").is_some_and(|why| why.starts_with("the event budget ran out")));
 }
 
@@ -224,7 +223,7 @@ fn a_large_cluster_is_judged_once_it_has_stayed_healthy_but_a_broken_one_at_its_
     assert!(healthy.judgement().unjudged.is_empty() && healthy.verdict == Verdict::Passed);
     assert!((66..120).contains(&(healthy.sim_ns / SECOND_NS)), "{}", healthy.sim_ns);
 
-    let short = run(FOUR_FAILOVERS, &[("until", "55s")]);
+    let short = run(FOUR_FAILOVERS, &[("until", "55s"), ("end", "until")]);
     assert_eq!(
         why_unjudged(&short, "L2"),
         Some("the run ended before the cluster was seen healthy for 30 s")

@@ -196,6 +196,7 @@ fn plain_failover() -> Scenario {
     let action = Action::Crash(Target::Node("n1".to_owned()));
     scenario.timeline.push(Entry::new("crash".to_owned(), when, action));
     scenario.until = Span::from_secs(30);
+    scenario.set_end(rcsim_scenario::RunEnd::Until);
     scenario
 }
 

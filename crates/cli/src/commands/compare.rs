@@ -8,7 +8,7 @@ use rcsim_observe::Verdict;
 use rcsim_protocol::Version;
 use rcsim_protocol::phrases::agreeing;
 use rcsim_runner::Servers;
-use rcsim_scenario::Scenario;
+use rcsim_scenario::{Scenario, Span};
 
 use crate::exit::{CommandError, Exit};
 use crate::input::arguments::{
@@ -28,7 +28,9 @@ const MOST_VARIANTS: usize = 200;
 
 /// Runs every combination with the same seeds, and prints a table.
 pub(crate) fn compare(arguments: &CompareArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
-    let (whole, servers) = comparison(arguments, terminal)?;
+    let mut arguments = arguments.clone();
+    let (whole, servers) = comparison(&mut arguments, terminal)?;
+    let arguments = &arguments;
     let seeds = arguments.shard.map_or(Ok(whole.seeds), |shard| whole.seeds.of_shard(shard));
     let comparison = Comparison { seeds: seeds.map_err(|error| because(&error))?, ..whole.clone() };
     arguments.out.iter().try_for_each(|path| used_files::protect(path, "the file of results"))?;
@@ -47,13 +49,14 @@ pub(crate) fn compare(arguments: &CompareArguments, terminal: &Terminal) -> Resu
     let jobs = arguments.parallel.jobs();
     let all = comparison.seeds.count().saturating_mul(comparison.variants.len() as u64);
     let spinner = Spinner::new("comparing", terminal);
-    let ran = comparison.run(&servers, jobs, interrupted, &earlier, &mut |run, figures| {
-        if let Some(file) = &mut file {
-            failure = failure.take().or(file.add(run, &figures).err());
-        }
-        done.insert(run, figures);
-        spinner.update(format!("{} of {all} runs", done.len()));
-    });
+    let ran =
+        comparison.run(&servers, whole.seeds.first(), jobs, interrupted, &earlier, &mut |run, figures| {
+            if let Some(file) = &mut file {
+                failure = failure.take().or(file.add(run, &figures).err());
+            }
+            done.insert(run, figures);
+            spinner.update(format!("{} of {all} runs", done.len()));
+        });
     drop(spinner);
     if let Err(run) = ran {
         let again = reproduction::of_compared(
@@ -163,9 +166,10 @@ fn because(error: &dyn std::error::Error) -> CommandError {
     CommandError::Message(error.to_string())
 }
 
-/// Every combination of the values that are varied, and the servers of each.
+/// Every combination of the values that are varied, and the servers of each. The arguments get the options that all
+/// combinations need for the same faults, so that the printed commands have them too.
 fn comparison(
-    arguments: &CompareArguments,
+    arguments: &mut CompareArguments,
     terminal: &Terminal,
 ) -> Result<(Comparison, Vec<Servers>), CommandError> {
     let text = source::readable(
@@ -180,14 +184,22 @@ fn comparison(
     let combinations = combinations(arguments)?;
     let mut first = 1;
     let mut warnings = source::ShownWarnings::new();
-    let mut scenarios = Vec::new();
-    for values in &combinations {
-        let (common, chosen) = arguments.of_variant(values);
-        check_model_is_used(values, &chosen)?;
-        let (scenario, seed) =
-            programs::variant(&text, &common, &arguments.program, &mut warnings, terminal)?;
-        first = seed;
-        scenarios.push((scenario, chosen));
+    let mut read_all = |arguments: &CompareArguments| {
+        let mut scenarios = Vec::new();
+        for values in &combinations {
+            let (common, chosen) = arguments.of_variant(values);
+            check_model_is_used(values, &chosen)?;
+            let (scenario, seed) =
+                programs::variant(&text, &common, &arguments.program, &mut warnings, terminal)?;
+            first = seed;
+            scenarios.push((scenario, chosen));
+        }
+        Ok::<_, CommandError>(scenarios)
+    };
+    let mut scenarios = read_all(arguments)?;
+    if let Some(timeout) = common_timeout(&scenarios) {
+        arguments.common.set.push(("nemesis.for-timeout".to_owned(), timeout.to_string()));
+        scenarios = read_all(arguments)?;
     }
     let versions: Vec<Version> = scenarios.iter().flat_map(|(it, _)| Servers::versions_in(it)).collect();
     let mut variants = Vec::new();
@@ -216,6 +228,18 @@ fn comparison(
         },
         servers,
     ))
+}
+
+/// The longest node timeout, if the random faults of each combination would otherwise follow its own.
+fn common_timeout(scenarios: &[(Scenario, ServerArguments)]) -> Option<Span> {
+    let timeouts_ms = scenarios.iter().map(|(scenario, _)| {
+        let nemesis =
+            scenario.nemesis.as_ref().filter(|it| it.length.is_none() && it.for_timeout.is_none())?;
+        (!scenario.draws_everything()).then(|| nemesis.times(scenario).timeout_ms)
+    });
+    let timeouts_ms: Vec<u64> = timeouts_ms.collect::<Option<_>>()?;
+    let longest_ms = *timeouts_ms.iter().max()?;
+    timeouts_ms.iter().any(|ms| *ms != longest_ms).then(|| Span::from_millis(longest_ms))
 }
 
 /// Every combination of the values of `--vary`, each as a list of paths with their values.

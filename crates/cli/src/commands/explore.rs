@@ -300,11 +300,6 @@ fn check_same_sweep(
     stored: &SweepDefinition,
     given: &SweepDefinition,
 ) -> Result<(), CommandError> {
-    // Earlier releases did not store an `until` that has its default value, and with it the end of the run.
-    let mut scenario = stored.scenario.clone();
-    if scenario.nemesis.is_none() && scenario.until == Scenario::named("").until {
-        scenario.set_end(given.scenario.end());
-    }
     // The texts may differ in their line breaks, because a mask is shorter than its password.
     let as_stored = |scenario: &Scenario| {
         let text = scenario.to_json();
@@ -312,7 +307,7 @@ fn check_same_sweep(
             .expect("it is written as JSON")
     };
     let parts = [
-        (as_stored(&scenario) != as_stored(&given.scenario), "the scenario"),
+        (as_stored(&stored.scenario) != as_stored(&given.scenario), "the scenario"),
         (stored.seeds != given.seeds, "the seeds"),
         (stored.shard != given.shard, "--shard"),
         (stored.method != given.method, "--swarm"),

@@ -39,6 +39,7 @@ pub(crate) fn run(arguments: &RunArguments, terminal: &Terminal) -> Result<Exit,
     // If the files of the user's program cannot be saved, the report is still printed before that error.
     let saved = files.kept.take().map_or(Ok(()), |kept| kept.save(&mut result.summary, terminal));
     let is_cut_short = !go_on();
+    setup.test_assumptions(&mut result.summary, &go_on);
     setup.add_advice(&mut result.summary, &go_on);
 
     let verdict = result.summary.verdict;
@@ -52,7 +53,9 @@ pub(crate) fn run(arguments: &RunArguments, terminal: &Terminal) -> Result<Exit,
         return Ok(Exit::Interrupted);
     }
     if !go_on() {
-        terminal.interrupted("the run and its report are complete, but no advice was tried");
+        terminal.interrupted(
+            "the run and its report are complete, but its reruns for assumptions and advice are not",
+        );
         return Ok(Exit::Interrupted);
     }
     Ok(Exit::Judged(verdict))
@@ -168,6 +171,12 @@ impl<'a> RunSetup<'a> {
             }
         }
         Ok(())
+    }
+
+    /// Repeats a passing run with other values for what the scenario does not give. The verdict depends on that, so no option
+    /// of the report leaves it out.
+    fn test_assumptions(&self, summary: &mut Summary, go_on: &dyn Fn() -> bool) {
+        rcsim_runner::test_assumptions(summary, &self.scenario, &self.options, &self.servers, go_on);
     }
 
     /// Tries other settings in further runs, but only if the report will show the result.

@@ -101,10 +101,10 @@ pub(crate) fn serve(arguments: &ServeArguments, terminal: &Terminal) -> Result<E
             Err(TryRecvError::Empty | TryRecvError::Disconnected) => {}
         }
         gateway.take_troubles().into_iter().for_each(|trouble| output.note(trouble));
-        if let Some(mut ended) = gateway.take_ended() {
+        if let Some((mut ended, lost_writes)) = gateway.take_ended() {
             let news = ended.take_records();
             print_new(news, &ended, &mut printed, terminal.level, &mut output);
-            gravest = gravest.max(judge(ended, &mut output));
+            gravest = gravest.max(judge(ended, lost_writes, &mut output));
             printed = Printed::default();
             if output.is_json {
                 output.line(&gateway.description());
@@ -115,7 +115,8 @@ pub(crate) fn serve(arguments: &ServeArguments, terminal: &Terminal) -> Result<E
     }
     watchdog.note_judging();
     print_last_notes(&mut gateway, &mut output);
-    let verdict = gravest.max(judge(gateway.into_simulation(), &mut output));
+    let lost_writes = gateway.lost_write_count();
+    let verdict = gravest.max(judge(gateway.into_simulation(), lost_writes, &mut output));
     output.finish();
     Ok(Exit::Judged(verdict))
 }
@@ -302,12 +303,14 @@ fn print_new(
     }
 }
 
-/// Judges a run that has ended, and prints the verdict.
-fn judge(simulation: Simulation, output: &mut Output) -> Verdict {
+/// Judges a run that has ended, and prints the verdict. Its summary lacks the `lost_writes` of real clients.
+fn judge(simulation: Simulation, lost_writes: u64, output: &mut Output) -> Verdict {
     let run = simulation.into_summary();
     let text = VerdictText::of(&run);
     let reason = if run.verdict != Verdict::Passed { Some(&text.reason) } else { None };
-    let clauses = reason.into_iter().chain(&text.concerns);
+    let lost = rcsim_report::verdict::lost_writes_in_words(lost_writes)
+        .map(|lost| format!("of real clients, {lost}"));
+    let clauses = reason.into_iter().chain(&lost).chain(&text.concerns);
     if output.is_json {
         let findings: Vec<Value> = run.findings.iter().map(|it| finding(it, &run.names)).collect();
         let verdict = run.verdict.name();

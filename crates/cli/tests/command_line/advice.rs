@@ -90,25 +90,21 @@ fn a_change_that_leaves_a_further_shard_down_is_not_advised() {
 
 #[test]
 #[ignore = "slow"]
-fn competing_elections_are_repeated_with_a_slower_disk() {
-    let run = |crashed: &str, options: &[&str]| {
+fn competing_elections_are_repeated_with_a_faster_and_a_slower_disk() {
+    let answer = |crashed: &str, options: &[&str]| {
         let cluster = json!({ "masters": 21, "settings": { "cluster-node-timeout": "1s" } });
         let timeline = json!([{ "at": "1s", "crash": crashed }]);
-        run_text(
-            &json!({ "name": "x", "cluster": cluster, "timeline": timeline, "until": "6s" }).to_string(),
-            options,
-        )
+        let scenario = json!({ "name": "x", "cluster": cluster, "timeline": timeline, "until": "6s" });
+        object(&run_text(&scenario.to_string(), &[&["--format", "json"], options].concat()))["answer"].clone()
     };
-    let answer = |crashed: &str, options: &[&str]| {
-        object(&run(crashed, &[&["--format", "json"], options].concat()))["answer"].clone()
-    };
-    let trial = &answer("minority", &[])["slower_disk"];
-    let by_hand = answer("minority", &["--set", "disk.fsync=5ms"]);
-    assert_eq!(*trial, json!({ "fsync_ms": 5, "down_ms": by_hand["down_ms"], "still_down": true }));
-    assert!(by_hand["still_down"] == true && by_hand["slower_disk"].is_null(), "{by_hand}");
-    for (seed, result) in [("1", "is still down at the end"), ("4", "recovers too")] {
-        let row = run("minority", &["--seed", seed]).row("elections");
-        assert!(row.contains(&format!("with --set disk.fsync=5ms, this seed {result}")), "{row}");
+    let tested = answer("minority", &[]);
+    let ends = tested["assumptions"][0]["ends"].as_array().expect("the ends of the range");
+    assert_eq!(ends.len(), 2);
+    for end in ends {
+        let by_hand = answer("minority", &["--set", end["set"][0].as_str().expect("an override")]);
+        assert_eq!(end["down_ms"], by_hand["down_ms"]);
+        assert_eq!(by_hand["assumptions"], json!([]), "the value is given");
     }
-    assert!(answer("n1", &[])["slower_disk"].is_null(), "one election has no competitor");
+    assert_eq!(tested["slower_disk"]["down_ms"], ends[1]["down_ms"]);
+    assert_eq!(answer("n1", &[])["assumptions"], json!([]), "one election has no competitor");
 }

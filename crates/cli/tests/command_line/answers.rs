@@ -136,8 +136,10 @@ fn each_step_of_a_rollout_has_its_own_cost() {
 
 #[test]
 fn without_clients_only_the_time_down_is_measured() {
-    let ended =
-        run_text(r#"{ "name": "x", "timeline": [{ "at": "1s", "crash": "n2" }], "until": "4s" }"#, &["-q"]);
+    let ended = run_text(
+        r#"{ "name": "x", "timeline": [{ "at": "1s", "crash": "n2" }], "end": "until", "until": "4s" }"#,
+        &["-q"],
+    );
     let down = "3s so far, since T+01.000s; still down at the end\nn2 (slots 5461-10922) was down";
     assert_eq!(ended.row("down"), down);
     for label in ["requests", "lost"] {

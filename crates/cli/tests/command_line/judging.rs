@@ -111,7 +111,7 @@ fn what_does_not_exist_is_2() {
 #[test]
 fn continuous_integration_can_show_a_run_a_sweep_and_a_wrong_file() {
     let late = r#"{ "name": "a <late> one", "timeline": [{ "at": "2s", "crash": "n1" }],
-        "expect": [{ "eventually": "cluster-ok", "within": "1s", "of": "crash" }], "until": "40s" }"#;
+        "expect": [{ "eventually": "cluster-ok", "within": "1s", "of": "crash" }], "end": "until", "until": "40s" }"#;
     let run = run_text(late, &["--format", "junit"]);
     assert_eq!(run.code, 3);
     for part in [

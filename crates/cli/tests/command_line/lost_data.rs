@@ -177,12 +177,11 @@ fn a_long_operation_has_its_name_and_its_whole_duration() {
 
 #[test]
 #[ignore = "slow"]
-fn a_run_that_ends_in_a_full_sync_says_how_long_it_needs() {
+fn a_run_that_ends_in_a_full_sync_says_so() {
     let changes = [r#"timeline=[{ "at": "1s", "crash": "n4", "for": "1s" }]"#, "data.rates.save=5MB/s"];
     let early = call("run", &changes, "-q --until 80s");
     assert_says(&early, "the run ended during a full sync of n4");
-    let needed = early.stdout.split_whitespace().skip_while(|word| *word != "needed").nth(1).unwrap();
-    assert_says(&call("run", &changes, &format!("-q --until {needed}")), "not judged nothing");
+    assert_says(&call("run", &changes, "-q --set until=80s --set end=judged"), "not judged nothing");
 }
 
 #[test]

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `running` | `rcsim run`: formats, options, seeds, the reproduction line, standard input, broken pipes |
 //! | `judging` | one exit code after the other, each by a small scenario |
+//! | `earned` | what a pass needs: evidence, no lasting harm, and assumptions that do not decide it |
 //! | `unjudged` | invariants that were not judged, in every format and in sweeps; `--require-judged` |
 //! | `answers` | the last lines of a report, checked against the history of the clients |
 //! | `widths` | many commands at a narrow terminal |
@@ -61,6 +62,7 @@ mod compose_projects;
 mod consistency;
 mod documented;
 mod earlier_versions;
+mod earned;
 mod encodings;
 mod exploring;
 mod files;

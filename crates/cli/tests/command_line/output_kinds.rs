@@ -60,7 +60,7 @@ const LOG: &str = include_str!("../../../../docs/guides/night.log");
 
 fn workplace(name: &str) -> PathBuf {
     let folder = folder_with_scenario(name);
-    let failing = r#"{ "name": "x", "timeline": [{ "at": "0s", "crash": "n1" }], "until": "100ms",
+    let failing = r#"{ "name": "x", "timeline": [{ "at": "0s", "crash": "n1" }], "end": "until", "until": "100ms",
         "expect": [{ "role": { "node": "n4", "is": "master" } }] }"#;
     let compose = "services:\n  a:\n    image: redis:7.0\n    command: redis-server --cluster-enabled yes\n";
     for (name, text) in [

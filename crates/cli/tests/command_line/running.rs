@@ -138,7 +138,8 @@ fn the_last_line_repeats_the_run() {
 
 #[test]
 fn json_is_exactly_one_object_with_the_promised_keys_in_their_order() {
-    let ended = run_text(CRASH, &["--format", "json", "--seed", "18446744073709551615"]);
+    let ended =
+        run_text(CRASH, &["--format", "json", "--set", "end=until", "--seed", "18446744073709551615"]);
     assert_eq!(ended.stdout.lines().count(), 1, "one line");
     let value = object(&ended);
     assert_eq!(keys(&value), KEYS);
@@ -422,7 +423,7 @@ fn each_execution_of_a_repeating_entry_is_told_with_its_own_targets() {
 
 #[test]
 fn a_replica_of_a_master_that_came_back_empty_has_no_lag() {
-    let scenario = r#"{ "name": "empty", "clients": [{ "name": "a" }], "until": "4s",
+    let scenario = r#"{ "name": "empty", "clients": [{ "name": "a" }], "end": "until", "until": "4s",
                         "timeline": [{ "at": "TIME", "crash": "n1", "for": "100ms" }] }"#;
     // After the early crash, the master's new stream overtakes the replica's old one.
     for time in ["500ms", "3s"] {

@@ -16,7 +16,7 @@ const FAILOVER: &str = r#"{
   "cluster": { "settings": { "cluster-node-timeout": "1s" } },
   "timeline": [{ "at": "1s", "crash": "n1" }],
   "expect": [{ "event": "promoted", "node": "n4", "count": 1 }],
-  "until": "6s"
+  "until": "6s", "end": "until"
 }"#;
 
 /// Only the last entry gets a wrong reply.
@@ -28,7 +28,7 @@ const WRONG_REPLY: &str = r#"{
     { "at": "300ms", "command": { "node": "n1", "argv": ["PING"] } },
     { "at": "500ms", "command": { "node": "n1", "argv": ["ECHO", "no"] }, "reply": "yes" }
   ],
-  "until": "1s"
+  "until": "1s", "end": "until"
 }"#;
 
 /// A folder with the two scenarios, and with the first binary under a name that needs quoting.
@@ -304,7 +304,7 @@ fn binary_gate_passes_an_unchanged_build_and_confirms_and_shrinks_what_a_patch_a
 fn binary_gate_fails_on_a_reply_without_a_command_but_not_on_published_messages() {
     let place = Workplace::new("surplus");
     place.patch(b"+PONG\r\n", b"+\r\n+A\r\n");
-    let scenario = r#"{ "name": "x", "cluster": { "masters": 1, "replicas": 0 }, "until": "1s", "timeline": [
+    let scenario = r#"{ "name": "x", "cluster": { "masters": 1, "replicas": 0 }, "until": "1s", "end": "until", "timeline": [
         { "at": "100ms", "command": { "node": "n1", "argv": ["session:a", "SUBSCRIBE c"] } },
         { "at": "500ms", "command": { "node": "n1", "argv": ["session:b", "PUBLISH c m", "PING"] } }] }"#;
     fs::write(place.0.join("ping.json"), scenario).expect("a scratch file");
@@ -339,7 +339,7 @@ fn binary_gate_draws_no_setting_that_only_one_build_knows() {
 fn binary_gate_and_diff_show_a_changed_reply_which_fails_only_a_refactoring() {
     let place = Workplace::new("changed-reply");
     place.patch(b"unknown command '", b"unheard command '");
-    let scenario = r#"{ "name": "x", "cluster": { "masters": 1, "replicas": 0 }, "until": "1s", "timeline": [
+    let scenario = r#"{ "name": "x", "cluster": { "masters": 1, "replicas": 0 }, "until": "1s", "end": "until", "timeline": [
         { "at": "100ms", "command": { "node": "n1", "argv": ["PING"] } },
         { "at": "200ms", "command": { "node": "n1", "argv": ["NO"] } }] }"#;
     fs::write(place.0.join("no.json"), scenario).expect("a scratch file");

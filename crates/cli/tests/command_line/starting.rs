@@ -51,7 +51,7 @@ fn a_new_scenario_fails_on_a_broken_cluster() {
     let no_demotion = r#"cluster.without=["emptied-master-follows"]"#;
     for (question, damage, code) in [
         ("failover", no_failover, 3),
-        ("rollout", no_demotion, 3),
+        ("rollout", no_demotion, 1),
         ("rollout", "timeline.rollout.order=ordinal", 1),
         ("zone", no_failover, 3),
         ("zone", r#"cluster.without=["fail-ends"]"#, 3),

@@ -8,7 +8,7 @@ use crate::binary::{CommandOutput, free_path, rcsim, rcsim_reading, run_text};
 
 /// Ends before the cluster has to recover from the pause.
 const SHORT: &str = r#"{ "name": "short", "cluster": { "replicas": 0 },
-    "timeline": [{ "at": "1s", "pause": "n1", "for": "1s" }], "until": "3s" }"#;
+    "timeline": [{ "at": "1s", "pause": "n1", "for": "1s" }], "until": "3s", "end": "until" }"#;
 const CALM: &str = r#"{ "name": "calm", "cluster": { "settings": { "cluster-node-timeout": "1s" } } }"#;
 const UNJUDGED: &str = " not judged, because the run ended ";
 
@@ -87,6 +87,8 @@ fn a_comparison_and_an_exhaustive_search_name_what_was_not_judged() {
         "--exhaustive",
         "--depth",
         "0",
+        "--set",
+        "end=until",
         "--require-judged",
     ];
     let searched = rcsim(&search);

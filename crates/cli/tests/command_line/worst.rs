@@ -12,7 +12,8 @@ const RESHARD: &str = "--cluster reshard n1:6379 --cluster-from {id-of:n1} --clu
 /// Ten seconds of a cluster with a node timeout of 1 s.
 fn scenario(mut settings: Value, timeline: Value) -> Value {
     settings["cluster-node-timeout"] = json!("1s");
-    let mut scenario = json!({ "name": "x", "cluster": { "settings": settings }, "until": "10s" });
+    let mut scenario =
+        json!({ "name": "x", "cluster": { "settings": settings }, "until": "10s", "end": "until" });
     scenario["timeline"] = timeline;
     scenario
 }

@@ -108,6 +108,7 @@ pub fn cases(
         scenario.cluster.settings = settings;
         scenario.clients = clients;
         scenario.until = Span::ZERO;
+        scenario.generated = true;
         scenario.seed = Some(seed);
         timeline.declare_hosts(&mut scenario);
         (Case { scenario, seed }, Some(timeline))

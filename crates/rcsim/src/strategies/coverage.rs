@@ -26,6 +26,8 @@ pub enum Covered {
 pub struct Coverage {
     cases: usize,
     counts: BTreeMap<Covered, usize>,
+    /// The cases that ended with slots down or had a crash, and passed because they are generated.
+    harmed_cases: usize,
 }
 
 /// The cases of a test had none of what it needs, so its pass would prove nothing.
@@ -40,6 +42,8 @@ impl Coverage {
     /// Counts a case by the summary of its run, which must have its events, as that of [`hold`](super::hold) does.
     pub fn add(&mut self, summary: &Summary) {
         self.cases += 1;
+        let has_crash = summary.findings.iter().any(|finding| finding.facts.crash.is_some());
+        self.harmed_cases += usize::from(has_crash || summary.impact.is_still_without_writes());
         for what in Covered::ALL {
             *self.counts.entry(what).or_default() += usize::from(what.is_in(summary));
         }
@@ -70,7 +74,11 @@ impl Coverage {
 impl fmt::Display for Coverage {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let counts = Covered::ALL.map(|what| format!("{} in {}", what.words(), self.count(what)));
-        write!(formatter, "of {}, there was {}", counted(self.cases, "case"), counts.join(", "))
+        write!(formatter, "of {}, there was {}", counted(self.cases, "case"), counts.join(", "))?;
+        match self.harmed_cases {
+            0 => Ok(()),
+            count => write!(formatter, "; {} ended in an outage or had a crash", counted(count, "case")),
+        }
     }
 }
 

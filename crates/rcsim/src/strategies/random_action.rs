@@ -9,7 +9,7 @@ use proptest::prelude::*;
 use proptest::sample::Index;
 use rcsim_protocol::key_hash::mix;
 use rcsim_runner::{Choices, FaultGenerator};
-use rcsim_scenario::{Action, Argument, CommandLine, NemesisFault, Scenario, Span, Target};
+use rcsim_scenario::{Action, Argument, CommandLine, FaultTimes, NemesisFault, Scenario, Span, Target};
 
 use super::fault_list::BEGIN_MS;
 pub(super) use applications::adapt_to_applications;
@@ -33,7 +33,7 @@ pub enum Family {
     Network,
     /// All packets from one node to another are dropped.
     Cut,
-    /// A partition into two groups of any size.
+    /// A partition into two groups of any size. In half of them a client still reaches the smaller one.
     Partition,
     /// Power loss, followed by a restart with the data that was synced.
     PowerOff,
@@ -139,7 +139,7 @@ pub(super) struct RandomAction {
 /// The most choices that one action needs, after its kind and its node.
 const PARAMETERS: usize = 5;
 
-const SHORTEST_MS: u64 = 100;
+const SHORTEST_MS: u64 = FaultTimes::SHORTEST_MS;
 
 /// An action with its time and its targets.
 #[derive(Clone)]
@@ -276,7 +276,7 @@ impl Fault {
                 vec![step.action(node, master, Span::from_millis(self.length_ms))]
             }
             (_, Some(host)) => self.host_actions(host, node),
-            (_, None) => self.node_actions(&nodes, &candidates, shards),
+            (_, None) => self.node_actions(&nodes, &candidates, shards, &scenario.client_names()),
         };
         if self.waits_for_election() {
             replace_target(&mut actions, node, &Target::It);
@@ -290,13 +290,19 @@ impl Fault {
             let groups = vec![vec![terminal, Target::Node(node.to_owned())], vec![Target::Rest]];
             return vec![Action::Partition { groups, length: Some(Span::from_millis(self.length_ms)) }];
         }
-        let mut actions = self.node_actions(&[host.to_owned(), node.to_owned()], &[0], 1);
+        let mut actions = self.node_actions(&[host.to_owned(), node.to_owned()], &[0], 1, &[]);
         replace_target(&mut actions, host, &terminal);
         actions
     }
 
     /// The action, and the restart that ends it if it needs one.
-    fn node_actions(&self, nodes: &[String], candidates: &[usize], shards: usize) -> Vec<Action> {
+    fn node_actions(
+        &self,
+        nodes: &[String],
+        candidates: &[usize],
+        shards: usize,
+        clients: &[String],
+    ) -> Vec<Action> {
         let mut choices = ShrinkingChoices(self.parameters.iter());
         let Kind::Of(family) = self.kind else { return vec![reset(&nodes[candidates[0]])] };
         let kind = match family {
@@ -314,7 +320,9 @@ impl Fault {
                 return Vec::from_iter(reshard(&nodes[..shards], candidates[0] % shards, &mut choices));
             }
         };
-        let generator = FaultGenerator { nodes, versions: &[], max_loop_delay_ms: 500, max_loss_percent: 50 };
+        let clients = if family == Family::Partition { clients } else { &[] };
+        let generator =
+            FaultGenerator { nodes, clients, versions: &[], max_loop_delay_ms: 500, max_loss_percent: 50 };
         let fault = generator.generate(kind, candidates, Span::from_millis(self.length_ms), &mut choices);
         fault.into_iter().flat_map(|fault| std::iter::once(fault.action).chain(fault.restart)).collect()
     }

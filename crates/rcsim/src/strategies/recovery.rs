@@ -1,14 +1,10 @@
 //! How long an application can feel a fault.
 
-use rcsim_protocol::Settings;
-use rcsim_scenario::{Action, ActionKind, Entry, Scenario, Span, Target, When, setting_value};
+use rcsim_scenario::{Action, ActionKind, Entry, FaultTimes, Scenario, Span, Target, When};
 
 use super::fault_list::QUIET_MS;
 use crate::Simulation;
 
-const NODE_TIMEOUT: &str = "cluster-node-timeout";
-/// The election delay of the first two replicas of a master is at most this.
-const ELECTION_MS: u64 = 2_000;
 const FIRST_RETRANSMISSION_MS: u64 = 200;
 
 /// The scenario's `until`, or later if a request has triggered a fault. Once that time has come, requests trigger only
@@ -27,22 +23,9 @@ pub fn settle_end_of_faults(cluster: &mut Simulation) -> Span {
     end
 }
 
-/// The time in which a silent master is replaced. The ping that times out may be sent half a node timeout late, and the
-/// failure reports may take as long to spread.
+/// The time in which a silent master is replaced.
 pub(super) fn failover_ms(scenario: &Scenario) -> u64 {
-    2 * node_timeout_ms(scenario) + ELECTION_MS
-}
-
-/// The longest node timeout in the cluster.
-pub(super) fn node_timeout_ms(scenario: &Scenario) -> u64 {
-    let cluster = &scenario.cluster;
-    let timeout = |settings: &[(String, String)]| {
-        let (name, value) = settings.iter().rfind(|(name, _)| name == NODE_TIMEOUT)?;
-        setting_value(name, value).parse().ok()
-    };
-    let common =
-        timeout(&cluster.settings).unwrap_or(Settings::default().cluster_node_timeout.unsigned_abs());
-    cluster.nodes.iter().filter_map(|node| timeout(&node.settings)).fold(common, u64::max)
+    FaultTimes::of(scenario).failover_ms()
 }
 
 /// The longest wait for TCP's next retransmission, after packets were dropped for this long.

@@ -235,6 +235,7 @@ impl WriteLedger {
                     {
                         self.history.hosts[by].disk.note_write(by, invoked_ns, told_ns, world);
                         self.has_client_writes = true;
+                        self.confirmations.count_write();
                         self.confirmations.note_acknowledged(replicas);
                     }
                     self.recent_writes += 1;
@@ -376,6 +377,11 @@ impl WriteLedger {
     /// The largest number of replicas that WAIT has reported for a write; `None` if no write was acknowledged.
     pub fn best_confirmation(&self) -> Option<u32> {
         self.confirmations.best()
+    }
+
+    /// The number of writes whose loss would be noticed; 0 until the first one has been acknowledged.
+    pub fn followed_writes(&self) -> u64 {
+        self.confirmations.best().map_or(0, |_| self.confirmations.writes())
     }
 
     /// The keys that were evicted so far.

@@ -4,6 +4,7 @@ use rcsim_protocol::Slot;
 
 use crate::judgement::Attribution;
 use crate::record::{Place, Record};
+use crate::summary::Verdict;
 
 /// The kind of the broken promise, which decides the exit code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -90,6 +91,10 @@ pub struct FindingFacts {
     pub expectation: Option<ExpectationPosition>,
     /// Orders the missed expectations of a run. The gravest has the lowest rank.
     pub rank: usize,
+    /// The verdict that a missed expectation leads to; `None` if that follows from the kind of the finding.
+    pub verdict: Option<Verdict>,
+    /// Whether it is part of lasting harm that the scenario does not expect. A known weakness does not excuse that.
+    pub is_lasting: bool,
 }
 
 /// Where a scenario has an expectation.

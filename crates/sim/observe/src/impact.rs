@@ -11,8 +11,9 @@ use std::ops::{AddAssign, Range};
 
 use rcsim_protocol::SlotSet;
 
+use crate::assumption::TestedAssumption;
 use crate::record::Place;
-pub use advice::{SlowerDisk, TrialCost, TrialOutage, TriedChange};
+pub use advice::{TrialCost, TriedChange};
 pub use aftermath::{
     Evictions, FailedOperation, FailingClient, OpenSlot, OperationFailure, Repair, RepairStep,
 };
@@ -62,8 +63,10 @@ pub struct Impact {
     pub has_client_writes: bool,
     /// The largest group of elections that competed for the same votes.
     pub competing_elections: Option<CompetingElections>,
-    /// What a slower disk made of those elections; `None` if none was tried.
-    pub slower_disk: Option<SlowerDisk>,
+    /// The most that a master wrote during one full sync, in percent of its replica's output buffer.
+    pub fullest_sync_percent: u64,
+    /// The values that the scenario does not give although they matter in this run, if the run was repeated with others.
+    pub assumptions: Vec<TestedAssumption>,
     /// The keys that masters have evicted; `None` if there are none.
     pub evictions: Option<Evictions>,
     /// The slots that a running master still migrates or imports at the end, in ascending order.
@@ -76,8 +79,6 @@ pub struct Impact {
     pub repairs: Option<Vec<Repair>>,
     /// The changes that were tried against its losses, the least loss first; `None` if none was tried.
     pub advice: Option<Vec<TriedChange>>,
-    /// If the run ended during a full sync: the time by which a fork of it had judged everything.
-    pub judged_by_ns: Option<u64>,
 }
 
 impl Impact {

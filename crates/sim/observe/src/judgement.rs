@@ -1,6 +1,7 @@
 //! The invariants that a run did not judge, and the causes of the violations that do not count.
 
 use crate::binaries::Unjudged;
+use crate::outcome::Doubt;
 use crate::record::{Place, Record};
 
 /// What the findings of a run leave unsaid. An invariant held if it has no finding and is not among `unjudged`.
@@ -12,6 +13,8 @@ pub struct Judgement {
     pub unjudged: Vec<Unjudged>,
     /// The causes of the findings that are known weaknesses, and the exemptions.
     pub attributions: Vec<Attribution>,
+    /// The reasons why the run cannot pass even if no finding counts.
+    pub doubts: Vec<Doubt>,
 }
 
 impl Judgement {

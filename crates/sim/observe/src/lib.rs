@@ -22,6 +22,8 @@
 //! | [`summary`] | the results of a run |
 //! | [`fault_ledger`] | the executions and the effects of a timeline entry |
 //! | [`judgement`] | the invariants that were not judged, and the causes of violations that do not count |
+//! | [`outcome`] | the result of an expectation with its evidence, and the reasons why a run is inconclusive |
+//! | [`assumption`] | the values that a scenario need not give, and the reruns with other ones |
 //! | [`invariant_guide`] | how reports word and explain the violation of an invariant |
 //! | [`binaries`] | the server binaries of a run, their crashes, and the checks that could not be judged |
 //! | [`history`] | the operations of clients, with their outcomes |
@@ -42,6 +44,7 @@
 pub mod action_kind;
 pub mod application;
 pub mod aspect;
+pub mod assumption;
 pub mod audit;
 pub mod binaries;
 pub mod blind_spot;
@@ -62,6 +65,7 @@ pub mod judgement;
 pub mod key_write;
 pub mod loss;
 pub mod observer;
+pub mod outcome;
 pub mod packet;
 pub mod program_failure;
 pub mod reason;
@@ -96,6 +100,7 @@ pub use judgement::{Attribution, Explanation, InvariantOutcome, Judgement};
 pub use key_write::{KeyState, KeyWrite, MissingWrite, RecordedWrite};
 pub use loss::{Loss, LossCause};
 pub use observer::{DetailKinds, Details, Observer};
+pub use outcome::{Doubt, Examined, ExpectationOutcome, LastingOutage, Subject};
 pub use packet::{MessageReceipt, MessageStep, Packet};
 pub use reconfiguration::Reconfiguration;
 pub use record::{Place, Record};

@@ -18,14 +18,15 @@ use crate::impact::Impact;
 use crate::invariant_guide::{Evidence, InvariantGuide};
 use crate::judgement::{InvariantOutcome, Judgement};
 use crate::loss::Loss;
+use crate::outcome::ExpectationOutcome;
 use crate::record::{Place, Record};
 
 /// How a run is judged. The order is that of precedence: the last one that applies wins.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Verdict {
-    /// All that was expected held.
+    /// What the scenario asks for was tested and held, and nothing is left broken that it does not expect.
     Passed,
-    /// A fault had no effect, an expected event never happened, or no cluster was formed.
+    /// Nothing has failed, but the run has not earned a pass, for one of the reasons in [`Doubt`](crate::Doubt).
     Vacuous,
     /// A budget ran out before a verdict.
     Unknown,
@@ -545,10 +546,17 @@ impl fmt::Display for ClusterState {
 pub struct ExpectationResult {
     /// It as a sentence.
     pub text: String,
-    /// Whether it was satisfied; `None` if what it refers to never happened.
-    pub held: Option<bool>,
+    /// Its result, with the evidence.
+    pub outcome: ExpectationOutcome,
     /// What happened instead, or when it was satisfied.
     pub seen: String,
+}
+
+impl ExpectationResult {
+    /// Whether it was met; `None` if it had nothing to check, or was cut short.
+    pub const fn held(&self) -> Option<bool> {
+        self.outcome.held()
+    }
 }
 
 #[cfg(test)]

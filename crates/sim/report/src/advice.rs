@@ -85,10 +85,15 @@ fn losses(change: &TriedChange, with: TrialCost) -> String {
 }
 
 fn options(change: &TriedChange) -> String {
+    set_options(&change.overrides)
+}
+
+/// Paths and their values as options of a command.
+pub(crate) fn set_options(overrides: &[(String, String)]) -> String {
     let option = |(path, value): &(String, String)| {
         format!("--set {}", crate::shell::quoted(&format!("{path}={value}")))
     };
-    change.overrides.iter().map(option).collect::<Vec<_>>().join(" ")
+    overrides.iter().map(option).collect::<Vec<_>>().join(" ")
 }
 
 /// The value of the key `advice`; `null` if nothing was tried.

@@ -8,12 +8,14 @@
 //! | `lost` | lost writes, and lost and evicted keys |
 //! | `causes` | the words for the causes of outages |
 //! | `faults` | the table with the cost of each fault |
-//! | `elections` | competing elections, and their result on a slower disk |
+//! | `elections` | competing elections |
+//! | `assumptions` | the reruns with other values for what the scenario does not give |
 //! | `link_backlogs` | the bus messages that piled up in a node |
 //! | `differences` | the known differences from real servers that the run has touched |
 //! | `short` | the rows of a report on one screen |
 //! | `json` | the figures and the lines as JSON |
 
+pub mod assumptions;
 pub(crate) mod causes;
 mod differences;
 mod downtime;
@@ -47,10 +49,6 @@ pub(crate) use lost::size_in_words;
 use lost::{evicted, lost};
 pub use lost::{keys_in_words, lost_data_clause};
 pub(crate) use short::{Told, short_rows};
-
-/// What competing elections mean for a result.
-pub const MILLISECONDS_DECIDE: &str =
-    "milliseconds decide such elections: vary the seed, disk.fsync and network.latency";
 
 /// The width of the labels, with the blanks around them.
 const LABEL_WIDTH: usize = 14;
@@ -119,6 +117,7 @@ fn occasional_rows(run: &Summary, has_details: bool) -> Vec<AnswerRow> {
     let mut rows =
         Vec::from_iter([evicted(run), failed(run, has_details), healed(run)].into_iter().flatten());
     rows.extend(crate::long_operations::rows(run).chain(crate::loops::row(run)).chain(elections::row(run)));
+    rows.extend(assumptions::row(run));
     rows.extend(link_backlogs::row(run).into_iter().chain(differences::row(run)));
     rows.extend(crate::applications::rows(run));
     rows
@@ -287,7 +286,7 @@ fn not_judged(run: &Summary, has_details: bool) -> AnswerRow {
     let line =
         |group: &UnjudgedGroup<'_>| format!("{}, because {}", group.names(has_details), group.reason());
     let mut lines: Vec<String> = UnjudgedGroup::all_of(run).iter().map(line).collect();
-    let mut open = run.expectations.iter().filter(|it| it.held.is_none()).count() as u64;
+    let mut open = run.expectations.iter().filter(|it| it.held().is_none()).count() as u64;
     for (reason, texts) in unchecked_expectations(run) {
         open = open.saturating_sub(texts.len() as u64);
         let noun = agreeing(texts.len(), "expectation", "expectations");
@@ -335,7 +334,7 @@ mod tests {
         let mut run = example::with_unjudged("");
         run.expectations.push(rcsim_observe::summary::ExpectationResult {
             text: "n1 is a replica".to_owned(),
-            held: None,
+            outcome: rcsim_observe::ExpectationOutcome::CutShort,
             seen: String::new(),
         });
         run.unchecked =

@@ -6,6 +6,7 @@ use rcsim_observe::impact::{
     DownCause, Downtime, FaultImpact, FaultOutcome, Impact, Latency, RequestInterval, Requests, ShardDowntime,
 };
 use rcsim_observe::invariant_guide::Evidence;
+use rcsim_observe::outcome::{Examined, ExpectationOutcome, Subject};
 use rcsim_observe::reason::*;
 use rcsim_observe::summary::{
     Availability, ClientTotals, ExpectationResult, Failover, Millis, Names, NodeSummary, ProgramEnd,
@@ -81,7 +82,8 @@ fn judged(mut run: Summary, unjudged: Vec<Unjudged>, attributions: Vec<Attributi
     for finding in &mut run.findings {
         finding.attribution = attributions.iter().find(|it| it.invariant == finding.id).cloned();
     }
-    run.judgement = Judgement { invariants: vec!["S1", "S3", "L1"], unjudged, attributions };
+    run.judgement =
+        Judgement { invariants: vec!["S1", "S3", "L1"], unjudged, attributions, doubts: Vec::new() };
     run
 }
 
@@ -327,19 +329,7 @@ fn results() -> Summary {
         consistency: Some(consistency()),
         failovers: vec![failover()],
         nodes: final_nodes(),
-        expectations: vec![
-            ExpectationResult {
-                text: "cluster-ok".to_owned(),
-                held: Some(true),
-                seen: "at T+26.045s".to_owned(),
-            },
-            ExpectationResult {
-                text: "never promoted".to_owned(),
-                held: Some(false),
-                seen: "once".to_owned(),
-            },
-            ExpectationResult { text: "finding S11".to_owned(), held: None, seen: "not judged".to_owned() },
-        ],
+        expectations: expectations(),
         records,
         operations: Vec::new(),
         names: names(),
@@ -352,6 +342,26 @@ fn results() -> Summary {
         best_confirmation: None,
         catalogue: Vec::new(),
     }
+}
+
+fn expectations() -> Vec<ExpectationResult> {
+    vec![
+        ExpectationResult {
+            text: "cluster-ok".to_owned(),
+            outcome: ExpectationOutcome::Met(Examined::one(Subject::Nodes)),
+            seen: "at T+26.045s".to_owned(),
+        },
+        ExpectationResult {
+            text: "never promoted".to_owned(),
+            outcome: ExpectationOutcome::Missed(Examined::one(Subject::Nodes)),
+            seen: "once".to_owned(),
+        },
+        ExpectationResult {
+            text: "finding S11".to_owned(),
+            outcome: ExpectationOutcome::CutShort,
+            seen: "not judged".to_owned(),
+        },
+    ]
 }
 
 /// Two clients that wait for the same node, and one error.

@@ -250,13 +250,13 @@ impl RunReport<'_> {
 
     /// Those that held are counted if there are many of them.
     fn expectations(&self) -> Vec<String> {
-        let held = self.summary.expectations.iter().filter(|it| it.held == Some(true)).count();
+        let held = self.summary.expectations.iter().filter(|it| it.held() == Some(true)).count();
         let are_counted = self.level.is_some() && !self.has_details() && held > HELD_SHOWN;
         let wanted =
-            |it: &&ExpectationResult| it.held != Some(true) || (self.level.is_some() && !are_counted);
+            |it: &&ExpectationResult| it.held() != Some(true) || (self.level.is_some() && !are_counted);
         let line = |it: &ExpectationResult| {
-            let (mark, style) = judgement(it.held);
-            let text = match it.held {
+            let (mark, style) = judgement(it.held());
+            let text = match it.held() {
                 Some(false) => format!("expected: {}; found: {}", it.text, it.seen),
                 _ => format!("{} ({})", it.text, it.seen),
             };

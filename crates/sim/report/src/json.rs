@@ -146,7 +146,14 @@ fn node(node: &NodeSummary) -> Value {
 }
 
 fn expectation(expectation: &ExpectationResult) -> Value {
-    json!({ "text": expectation.text, "held": expectation.held, "seen": expectation.seen })
+    let examined = expectation.outcome.examined();
+    json!({
+        "text": expectation.text,
+        "held": expectation.held(),
+        "seen": expectation.seen,
+        "outcome": expectation.outcome.word(),
+        "examined": examined.map(|it| json!({ "count": it.count.get(), "of": it.subject.word() })),
+    })
 }
 
 #[cfg(test)]

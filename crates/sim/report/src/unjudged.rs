@@ -97,14 +97,8 @@ fn follows(id: &str, earlier: &str) -> bool {
 
 /// What the user can do to have more judged; `None` if the length of the run is not the obstacle.
 pub(crate) fn next_step(run: &Summary) -> Option<String> {
-    const STEP: &str =
-        "next: to judge the rest, leave out `until`, add `\"end\": \"judged\"`, or give a later `--until`";
+    const STEP: &str = "next: to judge the rest, leave out `\"end\": \"until\"` and `--until`";
     let unjudged = &run.judgement().unjudged;
-    if let Some(at_ns) = run.impact.judged_by_ns
-        && !unjudged.is_empty()
-    {
-        return Some(format!("{STEP}: a copy of this run needed {}s in all", at_ns.div_ceil(1_000_000_000)));
-    }
     // More time is of no use to a run that reached another limit.
     let lacked_time = |it: &Unjudged| it.missing_ns.is_some() && !run.is_aborted;
     (run.verdict != Verdict::Unknown && unjudged.iter().any(lacked_time)).then(|| STEP.to_owned())

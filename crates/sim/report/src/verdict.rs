@@ -1,9 +1,10 @@
 //! The verdict in words. JUnit, GitHub annotations, JSON, `rcsim serve`, the lab and the library all take their sentence
 //! from here. A report has only its reason, and then the [answer](crate::answer).
 //!
-//! A run can pass and still leave invariants unjudged, lose writes, hit a known weakness or end with a damaged cluster.
+//! A run can pass and still leave invariants unjudged, lose writes, hit a known weakness or end with expected damage.
 //! The sentence names each.
 
+mod doubts;
 mod expectations;
 mod idle_faults;
 mod membership;
@@ -12,7 +13,7 @@ mod warnings;
 
 use std::collections::BTreeMap;
 
-use rcsim_observe::{BinaryReport, Event, FindingKind, LossCause, Summary, Verdict};
+use rcsim_observe::{BinaryReport, Doubt, Event, FindingKind, LossCause, Summary, Verdict};
 use rcsim_protocol::phrases::{enumerated, with_commas};
 
 use crate::applications::{WHY_RUNS_DIFFER, untested};
@@ -109,7 +110,11 @@ impl VerdictText {
             ),
             _ => {}
         }
+        if run.verdict == Verdict::Vacuous {
+            steps.splice(0..0, doubts::steps(run));
+        }
         let mut reasons = reasons(run, &idle);
+        concerns.retain(|concern| !reasons.contains(concern));
         if reasons.is_empty() && (unjudged.is_empty() || lacks_cluster(run)) {
             // A run without a cluster is vacuous for the reason that its ending names.
             reasons.extend(concerns.pop());
@@ -235,9 +240,24 @@ fn lacks_cluster(run: &Summary) -> bool {
         || run.programs.iter().any(|it| it.waits_for_cluster(&run.ending) || it.obstacle().is_some())
 }
 
+/// Why a run is inconclusive, as far as that can be told without its records; `None` if it is not, or if the reason is a
+/// finding or needs them.
+pub fn doubts_in_words(run: &Summary) -> Option<String> {
+    let mut clauses = doubts::clauses(run);
+    if run.judgement().doubts.contains(&Doubt::OpenExpectation) {
+        clauses.extend(expectations::clauses(run));
+    }
+    (run.verdict == Verdict::Vacuous && !clauses.is_empty()).then(|| clauses.join("; "))
+}
+
 /// The clauses that justify the verdict.
 fn reasons(run: &Summary, idle: &[idle_faults::IdleFault]) -> Vec<String> {
-    let violations = violations::unexplained(run);
+    let mut violations = violations::unexplained(run);
+    if run.verdict >= Verdict::Liveness {
+        // If nothing else has failed the run, it is the option `--known-weaknesses fail`.
+        let is_only_reason = violations.is_empty() && run.findings.iter().all(|it| it.known_as.is_some());
+        violations.extend(violations::weaknesses_among(run, &|it| it.facts.is_lasting || is_only_reason));
+    }
     let mut reasons = Vec::new();
     match run.verdict {
         Verdict::Passed => return [why_passed(run, &violations)].into_iter().chain(untested(run)).collect(),
@@ -254,11 +274,17 @@ fn reasons(run: &Summary, idle: &[idle_faults::IdleFault]) -> Vec<String> {
         Verdict::Liveness => reasons.push("the cluster did not recover in time after the faults".to_owned()),
         // A known weakness beside a missed expectation has its own row.
         Verdict::Violated if violations.is_empty() && !shortfalls(run).is_empty() => {}
-        Verdict::Violated if run.findings.iter().any(|finding| finding.kind == FindingKind::Safety) => {
+        Verdict::Violated
+            if run.findings.iter().any(|it| it.kind == FindingKind::Safety && it.known_as.is_none()) =>
+        {
             reasons.push("an invariant was violated".to_owned());
         }
         Verdict::Violated => {}
-        Verdict::Vacuous => reasons.extend(idle_faults::clause(idle).into_iter().chain(untested(run))),
+        Verdict::Vacuous => {
+            reasons.extend(
+                idle_faults::clause(idle).into_iter().chain(untested(run)).chain(doubts::clauses(run)),
+            );
+        }
     }
     reasons.extend(violations);
     reasons.extend(expectations::clauses(run));
@@ -289,7 +315,7 @@ pub(crate) fn zones_at_risk(run: &Summary) -> Vec<String> {
 }
 
 fn has_undecided_expectation(run: &Summary) -> bool {
-    run.expectations.iter().any(|expectation| expectation.held.is_none())
+    run.expectations.iter().any(|expectation| expectation.held().is_none())
 }
 
 fn lost_writes(run: &Summary) -> Option<String> {

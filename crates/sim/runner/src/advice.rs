@@ -1,10 +1,8 @@
 //! Repeats a run that has lost writes or keys with one change at a time, so that a report advises only what has helped.
 //!
 //! Any change shifts the timing, so one run may be lucky. A change that helps is therefore repeated with further seeds.
-//! `slower_disk` repeats a run with competing elections.
 
 mod candidates;
-mod slower_disk;
 
 use std::cell::Cell;
 
@@ -31,8 +29,8 @@ const LONGER: u64 = 3;
 /// Reads the run's scenario again with these further paths and values of `--set`; `None` if they make it invalid.
 pub type ChangedScenario<'a> = &'a dyn Fn(&[(String, String)]) -> Option<Scenario>;
 
-/// Adds the tried changes to a finished run that has lost something or had competing elections, unless it runs a user's
-/// program. That takes several times as long as the run, so it is not for sweeps.
+/// Adds the tried changes to a finished run that has lost something, unless it runs a user's program.
+/// That takes several times as long as the run, so it is not for sweeps.
 pub fn try_advice(
     run: &mut Summary,
     changed: ChangedScenario<'_>,
@@ -40,7 +38,6 @@ pub fn try_advice(
     servers: &Servers,
     go_on: &dyn Fn() -> bool,
 ) {
-    slower_disk::add(run, changed, options, servers, go_on);
     let Some(without) = cost_of(run, None).filter(|cost| cost.lost_keys + cost.lost_writes > 0) else {
         return;
     };

@@ -4,14 +4,6 @@ use rcsim_check::Checks;
 use rcsim_observe::{Event, Record};
 use rcsim_scenario::{Action, Argument, Entry, Target};
 
-/// The commands that can change a node's role, slots, settings, connections or files, or block its event loop.
-const ADMINISTRATION: &str = "ACL BGREWRITEAOF BGSAVE CLIENT CLUSTER CONFIG DEBUG FAILOVER FLUSHALL FLUSHDB MIGRATE \
-    MODULE PSYNC REPLCONF REPLICAOF SAVE SHUTDOWN SLAVEOF SYNC";
-
-/// The subcommands of CLUSTER that change nothing.
-const CLUSTER_QUERIES: &str = "COUNT-FAILURE-REPORTS COUNTKEYSINSLOT GETKEYSINSLOT HELP INFO KEYSLOT LINKS MYID \
-    MYSHARDID NODES REPLICAS SHARDS SLAVES SLOT-STATS SLOTS";
-
 /// What a record means for the time limits of the invariants.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Effect {
@@ -94,15 +86,11 @@ pub fn disturbs(entry: &Entry) -> bool {
 
 /// Whether a command only reads the state of a node, or uses keys as any client does.
 fn is_ordinary(argv: &[Argument]) -> bool {
-    let is_one_of = |index: usize, words: &str| {
-        let Some(Argument::Text(given)) = argv.get(index) else { return false };
-        words.split(' ').any(|word| word.eq_ignore_ascii_case(given))
+    let word = |index: usize| match argv.get(index) {
+        Some(Argument::Text(given)) => given.as_bytes(),
+        _ => &[],
     };
-    !is_one_of(0, ADMINISTRATION)
-        || is_one_of(0, "CLUSTER") && is_one_of(1, CLUSTER_QUERIES)
-        || is_one_of(0, "CONFIG") && is_one_of(1, "GET")
-        || is_one_of(0, "CLIENT") && !is_one_of(1, "IMPORT-SOURCE KILL PAUSE UNPAUSE")
-        || is_one_of(0, "DEBUG") && is_one_of(1, "DIGEST")
+    !rcsim_world::is_administration(word(0), word(1))
 }
 
 fn may_be_node(target: &Target) -> bool {

@@ -81,6 +81,7 @@ fn draw_in_theme(
     let mut dice = Dice::new(choices);
     let (setup, mut scenario) = Setup::draw(template, theme, release, &mut dice);
     scenario.set_end(template.end());
+    scenario.generated = true;
     let mut script = Script::new(&setup, &mut dice, scenario);
     episodes::draw(&mut script);
     let mut drawn = script.finish();

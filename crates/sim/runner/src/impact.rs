@@ -24,7 +24,7 @@ use rcsim_observe::summary::Failover;
 use rcsim_observe::{
     ClientFailure, Event, EventKind, Fact, FaultLedger, Loss, Observable, Place, Record, WorldView,
 };
-use rcsim_protocol::{NodeFlags, Slot, SlotSet};
+use rcsim_protocol::{NodeFlags, NodeIx, Offset, Slot, SlotSet};
 use rcsim_scenario::{DataSpec, Entry, Scenario};
 use rcsim_world::{At, CommandResult, Tally, World};
 
@@ -44,6 +44,7 @@ pub(crate) struct ImpactMeter {
     operations: OperationLog,
     elections: ElectionLog,
     evictions: Option<Evictions>,
+    fullest_sync_percent: u64,
     healed_ns: Option<u64>,
     healed_faults: Vec<usize>,
     clients_stopped_ns: Option<u64>,
@@ -74,6 +75,9 @@ impl ImpactMeter {
                     self.faults.note_process_end(record.at_ns)
                 }
                 Event::KeyEvicted { key } => self.note_eviction(key, place, view),
+                Event::ReplicationUp { master, full: true, offset } => {
+                    self.note_full_sync(*master, *offset, view)
+                }
                 event => self.operations.note_event(place, event, view),
             }
             if let Event::ElectionStarted { epoch, .. } = record.event {
@@ -84,6 +88,16 @@ impl ImpactMeter {
             }
         } else if let Some(has_cuts) = self.faults.observe(record, timeline) {
             self.service.look_at_network(has_cuts, view);
+        }
+    }
+
+    /// What the master has written since the snapshot had to wait in the replica's output buffer.
+    fn note_full_sync(&mut self, master: NodeIx, snapshot: Offset, view: &dyn WorldView) {
+        let Some(master) = view.place_of(master).and_then(|place| view.node(place)) else { return };
+        let limit = master.settings().client_output_buffer_limit.replica;
+        let written = u64::try_from(master.offset().0 - snapshot.0).unwrap_or(0);
+        if let Some(bytes) = [limit.hard, limit.soft].into_iter().filter(|bytes| *bytes > 0).min() {
+            self.fullest_sync_percent = self.fullest_sync_percent.max(written.saturating_mul(100) / bytes);
         }
     }
 
@@ -202,6 +216,7 @@ impl ImpactMeter {
             has_data_set: results.lost_keys.is_some() && judge.ledger().has_data_set(),
             has_background_writes: world.scenario().data.as_ref().is_some_and(has_writes),
             has_client_writes: judge.ledger().has_client_writes(),
+            fullest_sync_percent: self.fullest_sync_percent,
             competing_elections: self.elections.largest(),
             // Further runs fill in the rest.
             ..Impact::default()
@@ -215,10 +230,10 @@ impl ImpactMeter {
     }
 }
 
-/// When the last downtime before `before_ns` ended; 0 if none did.
+/// When the last downtime that began before `before_ns` ended; 0 if none did.
 fn last_recovery_ns(downtimes: &[Downtime], before_ns: u64) -> u64 {
-    let ends_ns = downtimes.iter().filter(|it| it.has_ended).map(|it| it.until_ns);
-    ends_ns.filter(|end_ns| *end_ns < before_ns).max().unwrap_or(0)
+    let ended = downtimes.iter().filter(|it| it.has_ended && it.from_ns < before_ns);
+    ended.map(|it| it.until_ns.min(before_ns)).max().unwrap_or(0)
 }
 
 fn total(all: &[Requests]) -> Requests {

@@ -67,7 +67,7 @@ impl JudgedRun {
         let scenario = crate::plan_for(scenario, options.seed, servers)?;
         let engine = start_with_servers(&scenario, options.seed, None, servers)?;
         let mut run = JudgedRun::new(engine, options.clone());
-        run.expectations = Some(Expectations::new(&scenario));
+        run.expectations = Some(Expectations::new(run.world()));
         run.operations.unpacked_mut().reserve(expected_operations(&scenario));
         run.engine.parts().0.record_details(observer.details());
         (run.has_details, run.sample_every_ns) = (observer.details().any(), observer.sample_every_ns());
@@ -248,10 +248,14 @@ impl JudgedRun {
         (!self.judge.has_recovered()).then_some(deadline_ns)
     }
 
+    /// The next deadline of an expectation, in virtual ns.
+    pub(crate) fn expectation_deadline_ns(&self) -> Option<u64> {
+        self.expectations.as_ref().and_then(Expectations::next_deadline_ns)
+    }
+
     /// Whether all timeline entries have ended, and no expectation waits for its time limit.
     pub(crate) fn has_timeline_ended(&self) -> bool {
-        self.world().has_timeline_ended()
-            && self.expectations.as_ref().and_then(Expectations::next_deadline_ns).is_none()
+        self.world().has_timeline_ended() && self.expectation_deadline_ns().is_none()
     }
 
     /// Whether a fault, a program or a wrong address keeps the time limits of the invariants from running.
@@ -331,7 +335,7 @@ impl JudgedRun {
     }
 
     fn update_deadline(&mut self) {
-        let expectation = self.expectations.as_ref().and_then(Expectations::next_deadline_ns);
+        let expectation = self.expectation_deadline_ns();
         self.deadline_ns =
             self.judge.next_deadline_ns().into_iter().chain(expectation).fold(u64::MAX, u64::min);
     }

@@ -8,7 +8,8 @@
 //! | [`run()`] | drives that loop from the start of a scenario to its end |
 //! | `judge` | all invariant checkers, the lost writes and the recovery checker |
 //! | `cluster_faults` | which faults disturb the cluster, and for how long after their end |
-//! | `verdict` | which findings count, and when a run proves nothing |
+//! | `verdict` | which findings count, and when a run has not earned a pass |
+//! | `assumptions` | repeats a passing run with other values for what its scenario does not give |
 //! | [`options`] | the options of a run |
 //! | [`nemesis`] | plans the random faults of a scenario |
 //! | [`draw_everything`] | draws a whole scenario, for the nemesis `everything` and for property tests |
@@ -29,6 +30,7 @@
 
 mod advice;
 mod applications;
+mod assumptions;
 mod bench;
 mod clients;
 mod cluster_faults;
@@ -53,6 +55,7 @@ mod story;
 mod verdict;
 
 pub use advice::{ChangedScenario, try_advice};
+pub use assumptions::{seeds_with_tested_assumptions, test_assumptions};
 pub use bench::faults::{BenchFault, bench_scenario};
 pub use bench::{BenchCluster, BenchRun};
 pub use cluster_faults::disturbs;

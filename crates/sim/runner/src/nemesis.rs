@@ -10,8 +10,8 @@ use rcsim_observe::FaultLedger;
 use rcsim_protocol::settings::Release;
 use rcsim_protocol::{Series, Version};
 use rcsim_scenario::{
-    Action, ActionKind, Entry, FailoverOption, FaultUnit, Nemesis, NemesisFault, NodeOverride, Origin,
-    RequestFilter, Scenario, Span, StandaloneRole, Target, When,
+    Action, ActionKind, Entry, FailoverOption, FaultTimes, FaultUnit, Nemesis, NemesisFault, NodeOverride,
+    Origin, RequestFilter, Scenario, Span, StandaloneRole, Target, When,
 };
 use rcsim_world::{Identity, ServerError, Servers};
 
@@ -74,8 +74,12 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Scenario {
     nodes.retain(|name| planned.cluster.standalone_role(name) != Some(StandaloneRole::Beside));
     let zones = (nemesis.unit == FaultUnit::Zone).then(|| planned.cluster.nodes_by_zone());
     let units = zones.as_ref().map_or_else(|| nodes.clone(), |zones| zones.keys().cloned().collect());
+    // A client that is near a node is on that node's side.
+    let clients =
+        Vec::from_iter(scenario.clients.iter().filter(|it| it.near.is_none()).map(|it| it.name.clone()));
     let generator = FaultGenerator {
         nodes: &units,
+        clients: &clients,
         versions: &nemesis.versions,
         max_loop_delay_ms: 150,
         max_loss_percent: 30,
@@ -90,8 +94,9 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Scenario {
     let allowed: Vec<usize> = (0..units.len()).filter(is_allowed).collect();
     let from =
         if scenario.runs_programs() { pick_first_start(&nemesis, scenario, &streams) } else { nemesis.from };
+    let times = nemesis.times(scenario);
     let mut entries =
-        plan_faults(&Nemesis { from, ..nemesis.clone() }, generator, &allowed, max_victims, &streams);
+        plan_faults(&Nemesis { from, ..nemesis.clone() }, times, generator, &allowed, max_victims, &streams);
     if let Some(zones) = &zones {
         entries.iter_mut().for_each(|entry| replace_zones_by_nodes(&mut entry.action, zones));
     }
@@ -102,11 +107,16 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Scenario {
         entries = vec![pick_request_fault(writes, stream)];
     }
     planned.nemesis = entries.is_empty().then(|| nemesis.clone());
-    planned.set_end(scenario.end());
     for entry in entries {
         planned.timeline.push(Entry { origin: Origin::Nemesis, ..entry });
     }
-    for name in &nodes {
+    pick_versions(&mut planned, &nodes, generator, &streams);
+    planned
+}
+
+/// Gives each node one of the nemesis' versions to start with, if it has any.
+fn pick_versions(planned: &mut Scenario, nodes: &[String], generator: FaultGenerator<'_>, streams: &Streams) {
+    for name in nodes {
         let version = generator.pick_version(&mut streams.stream("nemesis-version", &[name]));
         let overrides = &mut planned.cluster.nodes;
         match overrides.iter_mut().find(|node| node.name == *name) {
@@ -115,7 +125,6 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Scenario {
             None => overrides.push(NodeOverride { name: name.clone(), version, ..NodeOverride::default() }),
         }
     }
-    planned
 }
 
 /// The ledger of a nemesis that drew no fault. Like a fault that never started, it makes the run inconclusive.
@@ -193,6 +202,7 @@ struct ActiveFault {
 
 fn plan_faults(
     nemesis: &Nemesis,
+    times: FaultTimes,
     generator: FaultGenerator<'_>,
     allowed: &[usize],
     max_victims: usize,
@@ -200,7 +210,6 @@ fn plan_faults(
 ) -> Vec<Entry> {
     let mut entries = Vec::new();
     let (shortest_gap, longest_gap) = nemesis.gap;
-    let (shortest, longest) = nemesis.length;
     let mut active = Vec::<ActiveFault>::new();
     let mut start_ns = nemesis.from.as_nanos();
     for number in 1_usize.. {
@@ -212,7 +221,11 @@ fn plan_faults(
         if left_ns <= SHORTEST_FAULT_NS {
             break;
         }
-        let length_ns = pick_duration_ns(shortest, longest, &mut stream).min(left_ns);
+        let length_ns = match nemesis.length {
+            Some((shortest, longest)) => pick_duration_ns(shortest, longest, &mut stream),
+            None => times.length_ms(&mut |low, high| stream.between(low, high)) * 1_000_000,
+        };
+        let length_ns = length_ns.min(left_ns);
         // Rounded to whole microseconds, so that the scenario is easy to read.
         let at_ns = start_ns / 1_000 * 1_000;
         let length_ns = length_ns / 1_000 * 1_000;

@@ -40,6 +40,8 @@ impl Choices for Stream {
 pub struct FaultGenerator<'a> {
     /// The names of all nodes.
     pub nodes: &'a [String],
+    /// The names of the clients that a partition may leave with its victims.
+    pub clients: &'a [String],
     /// The versions that a restarted node may run; if empty, each node keeps its version.
     pub versions: &'a [Version],
     /// The longest extra time for one turn of a slow event loop, in ms.
@@ -84,8 +86,7 @@ impl FaultGenerator<'_> {
             NemesisFault::Pause => Action::Pause { who: node, length },
             NemesisFault::Partition => {
                 victim_count += choices.index(candidates.len().min(count / 2).max(1));
-                let group = candidates[..victim_count].iter().copied().map(target).collect();
-                Action::Partition { groups: vec![group, vec![Target::Rest]], length }
+                Action::Partition { groups: self.sides(&candidates[..victim_count], choices), length }
             }
             NemesisFault::Cut => {
                 let (from, to) = if choices.one_in(2) { (node, peer?) } else { (peer?, node) };
@@ -101,6 +102,21 @@ impl FaultGenerator<'_> {
         };
         let restart = kind.needs_restart().then(|| self.restart(target(victim), choices));
         Some(RandomFault { action, restart, victim_count })
+    }
+
+    /// The two sides of a partition. In half of them a client still reaches the victims, because an isolated master loses
+    /// writes only then. An only client reaches both sides, or nobody would use the rest of the cluster.
+    fn sides(&self, victims: &[usize], choices: &mut dyn Choices) -> Vec<Vec<Target>> {
+        let target = |index: usize| Target::Node(self.nodes[index].clone());
+        let mut group = Vec::from_iter(victims.iter().copied().map(target));
+        let others = Vec::from_iter((0..self.nodes.len()).filter(|node| !victims.contains(node)).map(target));
+        if !self.clients.is_empty() && !others.is_empty() && choices.one_in(2) {
+            if self.clients.len() == 1 {
+                return vec![group, others];
+            }
+            group.push(Target::Client(self.clients[choices.index(self.clients.len())].clone()));
+        }
+        vec![group, vec![Target::Rest]]
     }
 
     /// Picks one of the versions; `None` if there are none.

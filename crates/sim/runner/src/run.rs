@@ -3,11 +3,11 @@
 //! The scenario's *period* ends at its `until`. If a fault is still active then, it is healed, and the period continues
 //! for as long as the invariants need to judge the recovery, and while a user's program runs.
 //! Unless the scenario or the options end the run there, it
-//! continues without clients and timeline until every invariant has been judged.
+//! continues without clients and timeline until every invariant and every deadline has been judged.
 
 use rcsim_observe::binaries::BinaryReport;
 use rcsim_observe::summary::{Summary, Verdict};
-use rcsim_observe::{Observer, Place, WorldView};
+use rcsim_observe::{Observer, WorldView};
 use rcsim_scenario::{RunEnd, Scenario};
 use rcsim_world::{ServerError, Servers, Transcript, World};
 
@@ -25,6 +25,9 @@ const LONGEST_RECOVERY_NS: u64 = 3_600 * SECOND_NS;
 
 /// How long a run waits after its period for a program to end, or for a node to correct its address.
 const LONGEST_DISTURBANCE_NS: u64 = 60 * SECOND_NS;
+
+/// How long a rerun waits for each step of a rollout, beyond the scenario's `until`.
+const LONGEST_ROLLOUT_STEP_NS: u64 = 300 * SECOND_NS;
 
 /// Number of events between two calls of `go_on`.
 const ASK_EVERY: u64 = 4096;
@@ -138,11 +141,8 @@ pub fn run_with_repairs(
         && servers.breakpoint().is_none()
         && repair::is_broken(&run)
         && repair::is_affordable(&run);
-    let judged_by_ns =
-        (is_complete && !scenario.runs_programs()).then(|| time_to_judge_sync(&run, go_on)).flatten();
     let copy = (needs_repair && servers.is_empty()).then(|| run.clone());
     let (mut summary, binaries) = finish(&mut run, is_complete)?;
-    summary.impact.judged_by_ns = judged_by_ns;
     if needs_repair && summary.impact.why_downtime_is_unknown.is_none() {
         // A binary is forked by running it again, which spares all other runs the memory for its inputs.
         let again = || {
@@ -157,21 +157,32 @@ pub fn run_with_repairs(
     Ok((summary, binaries))
 }
 
-/// If a run with bulk has ended during a full sync or a load: the time by which a fork of it has judged everything.
-fn time_to_judge_sync(run: &JudgedRun, go_on: &dyn Fn() -> bool) -> Option<u64> {
-    let view = run.world().at(run.now_ns());
-    let mut nodes = (0..view.place_count()).filter_map(|place| view.node(Place(place)));
-    if !view.has_bulk() || !nodes.any(|node| node.is_in_full_sync() || node.is_loading()) {
-        return None;
-    }
-    let budget = run.engine().handled() + repair::EVENT_BUDGET;
-    let servers = &Servers::default();
+/// Like [`run_with_servers`], but the clients and the timeline go on after `until` while a rollout needs that. Also returns
+/// the time at which they were to stop, in ns.
+pub(crate) fn run_to_end_of_rollouts(
+    scenario: &Scenario,
+    options: &Options,
+    servers: &Servers,
+    go_on: &dyn Fn() -> bool,
+) -> Result<(Summary, u64), ServerError> {
+    let run = JudgedRun::of_scenario(scenario, options, servers, &mut ())?;
+    let budget = scenario.budget.map_or(EVENT_BUDGET, |budget| budget.events);
     let mut observer = ();
-    let mut fork = Driver::new(run.clone(), budget, servers, go_on, &mut observer);
-    fork.run.hand_to_operator();
-    fork.run_after_period().ok()?;
-    let after = fork.run.finish();
-    after.judgement().unjudged.is_empty().then_some(after.sim_ns)
+    let mut driver = Driver::new(run, budget, servers, go_on, &mut observer);
+    driver.rollout_patience_ns = scenario.rollout_marks().count() as u64 * LONGEST_ROLLOUT_STEP_NS;
+    let is_complete = driver.complete(options.until_ns);
+    check_servers(driver.run.world())?;
+    driver.run.abandon_commands(&mut ());
+    Ok((finish(&mut driver.run, is_complete)?.0, driver.period_ns))
+}
+
+/// Whether a rollout has not reached its end. An optional one may never begin.
+fn has_unfinished_rollout(run: &JudgedRun) -> bool {
+    let world = run.world();
+    world
+        .scenario()
+        .rollout_marks()
+        .any(|mark| mark.must_fire && world.has_entry_ended(&mark.id) == Some(false))
 }
 
 /// Returns the run at its end, and `false` if it is undecided.
@@ -218,6 +229,10 @@ struct Driver<'a> {
     go_on: &'a dyn Fn() -> bool,
     observer: &'a mut dyn Observer,
     watch: Option<Watch<'a>>,
+    /// How long the period may go on after its end, while a rollout is unfinished.
+    rollout_patience_ns: u64,
+    /// When the period has ended, before any final heal.
+    period_ns: u64,
 }
 
 impl<'a> Driver<'a> {
@@ -228,7 +243,17 @@ impl<'a> Driver<'a> {
         go_on: &'a dyn Fn() -> bool,
         observer: &'a mut dyn Observer,
     ) -> Driver<'a> {
-        Driver { run, budget, servers, has_passed_breakpoint: false, go_on, observer, watch: None }
+        Driver {
+            run,
+            budget,
+            servers,
+            has_passed_breakpoint: false,
+            go_on,
+            observer,
+            watch: None,
+            rollout_patience_ns: 0,
+            period_ns: 0,
+        }
     }
 
     /// Executes the run to its end, or to `until_ns`. Returns `false` if it is undecided.
@@ -241,7 +266,8 @@ impl<'a> Driver<'a> {
         if self.run_period(period_ns, end).is_err() || until_ns.is_none() && self.await_programs().is_err() {
             return false;
         }
-        let is_open = self.run.is_disturbed() || self.run.invariant_deadline_ns().is_some();
+        let is_open = self.run.is_disturbed()
+            || self.run.invariant_deadline_ns().or(self.run.expectation_deadline_ns()).is_some();
         if !is_open || end == RunEnd::Until {
             return true;
         }
@@ -259,6 +285,8 @@ impl<'a> Driver<'a> {
             }
         };
         self.advance(until_ns)?;
+        self.advance_while(until_ns.saturating_add(self.rollout_patience_ns), has_unfinished_rollout)?;
+        self.period_ns = self.run.now_ns();
         if self.run.heal_all_faults(self.observer) { self.await_recovery() } else { Ok(()) }
     }
 
@@ -270,10 +298,13 @@ impl<'a> Driver<'a> {
     }
 
     fn run_after_period(&mut self) -> Result<(), Abort> {
-        self.run.end_period(self.observer);
+        self.run.end_period();
         // A fault may have started during the recovery from the others.
         self.run.heal_all_faults(self.observer);
         self.advance_while(self.run.now_ns() + LONGEST_DISTURBANCE_NS, JudgedRun::is_disturbed)?;
+        while let Some(due_ns) = self.run.expectation_deadline_ns() {
+            self.advance(due_ns.max(self.run.now_ns()))?;
+        }
         self.await_recovery()
     }
 

@@ -1,32 +1,43 @@
-//! The rules of the verdict: which findings count, and when a run proves nothing.
+//! The rules of the verdict: which findings count, and when a run without a failure has not earned a pass.
 
-use rcsim_observe::summary::{ExpectationResult, ProgramRun, Summary, Verdict};
-use rcsim_observe::{Ending, FaultLedger, Finding, FindingKind};
+mod doubts;
+mod lasting_harm;
+#[cfg(test)]
+mod properties;
+
+use rcsim_observe::summary::{Summary, Verdict};
+use rcsim_observe::{Doubt, Finding, FindingKind};
 use rcsim_scenario::{Expectation, Scenario};
 
 use crate::options::{KnownWeaknesses, Options};
+pub(crate) use doubts::doubts;
+pub(crate) use lasting_harm::{lasting_outage, mark_lasting_findings};
 
 /// Why a finding is reported but does not count.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Excuse {
     /// The scenario expects or allows it.
     Scenario,
-    /// A real server shows it as well, and the options allow that.
+    /// A real server shows it as well, it has left no lasting harm, and the options allow that.
     KnownWeakness,
 }
 
 /// Why this finding does not count; `None` if it does.
 pub fn excuse(scenario: &Scenario, options: &Options, finding: &Finding) -> Option<Excuse> {
-    let named = |name: &String| *name == finding.id || Some(name.as_str()) == finding.known_as;
-    let expected = |expectation: &Expectation| matches!(expectation, Expectation::Finding(id) if named(id));
-    let may_know = options.known_weaknesses == KnownWeaknesses::Allow;
-    if finding.kind == FindingKind::Expectation {
-        None
-    } else if scenario.known_weaknesses.iter().any(named) || scenario.expect.iter().any(expected) {
+    let may_know = options.known_weaknesses == KnownWeaknesses::Allow && !finding.facts.is_lasting;
+    if is_expected(scenario, finding) {
         Some(Excuse::Scenario)
     } else {
         (finding.known_as.is_some() && may_know).then_some(Excuse::KnownWeakness)
     }
+}
+
+/// Whether the scenario expects this violation of an invariant, or lists its weakness.
+fn is_expected(scenario: &Scenario, finding: &Finding) -> bool {
+    let named = |name: &String| *name == finding.id || Some(name.as_str()) == finding.known_as;
+    let expected = |expectation: &Expectation| matches!(expectation, Expectation::Finding(id) if named(id));
+    finding.kind != FindingKind::Expectation
+        && (scenario.known_weaknesses.iter().any(named) || scenario.expect.iter().any(expected))
 }
 
 /// Makes a run inconclusive if it would pass although an invariant was not judged.
@@ -36,23 +47,22 @@ pub fn require_judged(summary: &mut Summary) {
     }
 }
 
-/// The verdict, from findings that all count, and from the ledgers of the faults.
-pub(crate) fn verdict<'f>(
-    findings: impl IntoIterator<Item = &'f Finding>,
-    faults: &[FaultLedger],
+/// The verdict of any run, whoever drives it: that of its gravest finding that counts, and no pass if a doubt is left.
+pub(crate) fn verdict(
+    scenario: &Scenario,
+    options: &Options,
+    findings: &[Finding],
+    doubts: &[Doubt],
 ) -> Verdict {
-    let is_vacuous = faults.iter().any(|fault| fault.must_fire && !fault.fired());
-    let least = if is_vacuous { Verdict::Vacuous } else { Verdict::Passed };
-    let weights = findings.into_iter().map(|finding| match finding.kind {
-        FindingKind::Liveness => Verdict::Liveness,
-        FindingKind::Safety | FindingKind::Expectation => Verdict::Violated,
-    });
-    weights.max().unwrap_or(Verdict::Passed).max(least)
+    let least = if doubts.is_empty() { Verdict::Passed } else { Verdict::Vacuous };
+    let counting = findings.iter().filter(|finding| excuse(scenario, options, finding).is_none());
+    counting.map(gravity).fold(least, Verdict::max)
 }
 
-/// Whether a scenario tested nothing: its cluster never served, or one of its programs is stuck. A scenario with
-/// expectations needs no cluster, because they may be about single nodes.
-pub(crate) fn is_void(expectations: &[ExpectationResult], ending: &Ending, programs: &[ProgramRun]) -> bool {
-    let is_stuck = |program: &ProgramRun| program.waits_for_cluster(ending) || program.obstacle().is_some();
-    (expectations.is_empty() && !ending.has_served) || programs.iter().any(is_stuck)
+/// The verdict that a finding leads to if it counts.
+pub(crate) fn gravity(finding: &Finding) -> Verdict {
+    finding.facts.verdict.unwrap_or(match finding.kind {
+        FindingKind::Liveness => Verdict::Liveness,
+        FindingKind::Safety | FindingKind::Expectation => Verdict::Violated,
+    })
 }

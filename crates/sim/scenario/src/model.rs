@@ -6,6 +6,7 @@
 mod action;
 mod action_keys;
 mod aim;
+mod assumed;
 mod audit;
 mod client;
 mod cluster;
@@ -18,6 +19,7 @@ mod entry;
 mod event;
 mod exercise;
 mod expectation;
+mod fault_times;
 mod hosts;
 mod included_bugs;
 mod lesson;
@@ -25,6 +27,7 @@ mod log;
 mod lost_writes;
 mod nemesis;
 mod origin;
+mod outage;
 mod probe;
 mod quantity;
 mod quantity_text;
@@ -57,11 +60,13 @@ pub use entry::Entry;
 pub use event::EventFilter;
 pub use exercise::{Exercise, LearnerAction};
 pub use expectation::{Anchor, Count, Edge, Expectation, FaultRef, NodeRole, State};
+pub use fault_times::{FaultTimes, PickBetween};
 pub use lesson::{Answer, LessonStep, Moment, Question};
 pub use log::LogMoment;
 pub use lost_writes::LostWrites;
 pub use nemesis::{FaultUnit, Nemesis, NemesisFault};
 pub use origin::Origin;
+pub use outage::{OutageLimits, SpanBounds};
 pub use probe::{LivenessProbe, ProbeCheck};
 pub use quantity::{Bandwidth, Ppm, Rate, Ratio, Shift, Size, Span};
 pub use quantity_text::QuantityError;
@@ -82,6 +87,8 @@ pub use variable::Variable;
 
 pub(crate) use expectation::EXPECT;
 pub(crate) use timeline::{EntryKeys, TIMELINE};
+
+use rcsim_observe::assumption::AssumedValue;
 
 use crate::json::Json;
 use crate::keys::{completed, object, optional, required, with_default, words};
@@ -120,8 +127,8 @@ object! {
         /// Events from real logs, which `rcsim run` compares with its own. They do not affect the run.
         pub log: Vec<LogMoment> =
             with_default("log", "[]", r#"[ { "at": "25s", "event": "promoted", "node": "n4" } ]"#),
-        /// The virtual time at which the timeline, the clients and the expectations end, unless a fault is still
-        /// active. `end` decides whether the run continues after it.
+        /// The virtual time at which the timeline and the clients stop, unless a fault is still active. The run then
+        /// continues until it is judged. A nemesis without `to` and `length` makes the default later if its faults need that.
         pub until: Span = with_default("until", r#""60s""#, r#""90s""#),
         /// Used if `--seed` is not given.
         pub seed: Option<u64> = optional("seed", r#""0x51ed270b""#).of(ValueKind::Seed),
@@ -140,14 +147,20 @@ object! {
         /// With a nemesis: half of the seeds get a fault at a request in place of its faults, such as a lost reply. It hits
         /// one of the applications' first writes, up to this number.
         pub request_faults: Option<u32> = optional("request-faults", "20").of(ValueKind::Whole(1, 1_000_000_000)),
-        /// When the run ends. The default is `judged` for a scenario with a nemesis or without `until`, and otherwise
-        /// `until`.
+        /// When the run ends. The default is `judged`, and for an exercise `until`.
         pub end: Option<RunEnd> = optional("end", r#""judged""#),
         /// Known bugs of real servers that the nemesis `everything` does not steer around, or `"all"`. The option
         /// `--include-bug` adds to them.
         pub included_bugs: Vec<String> = optional("include-bugs", r#"["silent-bitfield"]"#),
         /// Makes the scenario an exercise for the lab and `rcsim grade`. It does not affect the run.
         pub exercise: Option<Exercise> = optional("exercise", r#"{ "settings": ["cluster-node-timeout"] }"#),
+        /// Marks a search for unknown bugs, such as a scenario that rcsim has generated as a whole. It may end in an outage,
+        /// also because of a known weakness, and rcsim does not test its assumptions.
+        pub generated: bool = with_default("generated", "false", "true"),
+    }
+    also {
+        /// The values that its file gives although they equal the defaults. Ask [`Scenario::gives`].
+        pub stated_defaults: Vec<AssumedValue>,
     }
 }
 
@@ -162,7 +175,7 @@ words! {
 }
 
 object! {
-    /// A run that exceeds this limit before its clients and expectations have ended gets the verdict `unknown` (exit
+    /// A run that exceeds this limit before its clients have stopped gets the verdict `unknown` (exit
     /// code 6), unless it has failed. If it exceeds it later, the open invariants are not judged.
     #[derive(Clone, Copy, Debug, PartialEq, Eq)]
     pub struct Budget = "budget" {
@@ -197,7 +210,7 @@ impl Scenario {
             self.write_origins(entries);
         }
         self.write_fork_time(&mut keys);
-        self.write_end(&mut keys);
+        self.write_stated_defaults(&mut keys);
         Json::Object(keys).print()
     }
 

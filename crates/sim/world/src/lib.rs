@@ -48,7 +48,9 @@ mod zones;
 pub use clients::OverdueRequests;
 pub use event::{Wakeup, WorldEvent};
 pub use host::DiskTrap;
-pub use io::{ApplicationHost, CommandResult, EntryEdge, HostEvent, StreamError, StreamId};
+pub use io::{
+    ApplicationHost, CommandResult, EntryEdge, HostEvent, StreamError, StreamId, is_administration,
+};
 pub use quantities::{longest_latency_ns, longest_time_ns};
 pub use rcsim_devices::WallClock;
 pub use rcsim_node::{StackStore, keys_of, may_change_keys};

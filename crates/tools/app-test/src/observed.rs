@@ -56,7 +56,7 @@ impl Observed {
             }
         }));
         endings.shared_sort_by_key(|(at_ns, _)| *at_ns);
-        let missed = summary.expectations.iter().find(|it| it.held == Some(false));
+        let missed = summary.expectations.iter().find(|it| it.held() == Some(false));
         let missed = missed.map(|it| Ending::Failed(format!("expected: {}; found: {}", it.text, it.seen)));
         let first = endings.into_iter().map(|(_, ending)| ending).next();
         Observed::new(scenario.clone(), summary, first.or(missed).unwrap_or(Ending::Passed))

@@ -3,7 +3,7 @@
 use rcsim_observe::impact::KeyCount;
 use rcsim_protocol::SharedSort;
 use rcsim_protocol::phrases::{counted_with_commas, with_commas};
-use rcsim_report::answer::{AnswerRow, DEGRADED_LINKS, MILLISECONDS_DECIDE, keys_in_words, percent};
+use rcsim_report::answer::{AnswerRow, DEGRADED_LINKS, keys_in_words, percent};
 use rcsim_report::{Style, rounded};
 
 use crate::damage::in_seeds;
@@ -37,6 +37,7 @@ fn cost_rows(tally: &Tally) -> Vec<AnswerRow> {
     rows.extend(no_writes(tally));
     rows.extend([failovers(tally), requests(tally), lost(tally)]);
     rows.extend(evicted(tally).into_iter().chain(elections(tally)));
+    rows.extend(assumed(tally));
     rows.extend(tally.damage.untested_clause().map(|line| AnswerRow::new("untested", Style::Doubt, line)));
     rows
 }
@@ -117,7 +118,13 @@ fn requests(tally: &Tally) -> AnswerRow {
 
 fn elections(tally: &Tally) -> Option<AnswerRow> {
     let line = format!("several shards competed for votes {}", in_seeds(tally.damage.competing_elections?));
-    Some(AnswerRow::new("elections", Style::Doubt, line).with([MILLISECONDS_DECIDE.to_owned()]))
+    Some(AnswerRow::new("elections", Style::Doubt, line))
+}
+
+fn assumed(tally: &Tally) -> Option<AnswerRow> {
+    let (seed, lines) = tally.assumed.as_ref()?;
+    let lines = lines.iter().map(|line| format!("seed {seed}: {line}")).collect();
+    Some(AnswerRow { label: "assumed", lines, style: Style::Doubt })
 }
 
 fn lost(tally: &Tally) -> AnswerRow {

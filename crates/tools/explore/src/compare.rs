@@ -100,13 +100,14 @@ impl Comparison {
     }
 
     /// Runs what `done` does not have yet on `jobs` threads, until `interrupted` is set, and hands each result to
-    /// `take`. `servers` has an entry for each variant.
+    /// `take`. `servers` has an entry for each variant. `first_seed` is that of the whole comparison, if this is a part of it.
     ///
     /// # Errors
     /// A run ends in an error; no further run is started then.
     pub fn run(
         &self,
         servers: &[Servers],
+        first_seed: u64,
         jobs: usize,
         interrupted: &AtomicBool,
         done: &Compared,
@@ -134,10 +135,14 @@ impl Comparison {
                     plan.set_end(end);
                 }
                 let run = rcsim_runner::run_with_servers(&plan, &options, &servers[index], &go_on, &mut ());
-                run.map(|(summary, report)| RunFigures {
-                    cost: Some(RunCost::of(&summary, &plan, &options)),
-                    ..RunFigures::of(&summary, &report)
-                })
+                let (mut summary, report) = run?;
+                if seed.wrapping_sub(first_seed)
+                    < rcsim_runner::seeds_with_tested_assumptions(&variant.scenario)
+                {
+                    rcsim_runner::test_assumptions(&mut summary, &plan, &options, &servers[index], &go_on);
+                }
+                let cost = Some(RunCost::of(&summary, &plan, &options));
+                Ok::<_, ServerError>(RunFigures { cost, ..RunFigures::of(&summary, &report) })
             });
             let figures = go_on().then(|| run.unwrap_or_else(|_| Ok(RunFigures::of_bug())));
             failed_run.catch(seed, index, figures.transpose())

@@ -77,7 +77,6 @@ impl<'a> Omissions<'a> {
                 entry.when = When::At(start);
             }
         }
-        plan.set_end(self.plan.end());
         plan
     }
 }
@@ -111,7 +110,6 @@ impl Reruns for Omissions<'_> {
         let mut plan = self.plan_without(omitted);
         // A nemesis that has drawn no fault stays in its plan, and might draw some for another seed.
         plan.nemesis = None;
-        plan.set_end(self.plan.end());
         let events = 2 * self.original.events + SPARE_EVENTS;
         plan.budget = Some(Budget { events });
         let until_ns = until_ns.filter(|until_ns| *until_ns < plan.until.as_nanos());

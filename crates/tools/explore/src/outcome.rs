@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use rcsim_observe::{BinaryReport, Finding, FindingKind, Shortfall, Summary, Verdict};
 use rcsim_report::failed_application::in_own_words;
 use rcsim_report::secrets::Secrets;
-use rcsim_report::verdict::{Warning, WarningKind};
+use rcsim_report::verdict::{Warning, WarningKind, doubts_in_words};
 use rcsim_runner::{Excuse, Options, excuse};
 use rcsim_scenario::Scenario;
 use serde::Deserialize;
@@ -49,6 +49,10 @@ pub struct SeedResult {
     pub notes: Vec<String>,
     /// What went wrong beside the verdict.
     pub warnings: BTreeSet<WarningKind>,
+    /// Why it is inconclusive, unless a finding says that or only its records could.
+    pub doubts: Option<String>,
+    /// What the reruns for its assumptions have shown, one line for each.
+    pub assumed: Vec<String>,
     /// In a gate, what this run and that of the base show.
     pub pair: Option<Box<Pair>>,
 }
@@ -126,6 +130,8 @@ impl SeedResult {
             damage: Damage::of(run),
             warnings: Warning::all_of(run).iter().map(|it| it.kind).collect(),
             judgement: Some(SeedJudgement::of(run)),
+            doubts: doubts_in_words(run).map(|text| Secrets::of(run).masked(&text)),
+            assumed: rcsim_report::answer::assumptions::lines(run),
             unjudged: Vec::new(),
             notes: Vec::new(),
             pair: None,
@@ -173,6 +179,8 @@ impl SeedResult {
             damage: Damage { are_losses_unknown: true, ..Damage::default() },
             warnings: BTreeSet::new(),
             judgement: None,
+            doubts: None,
+            assumed: Vec::new(),
             unjudged: Vec::new(),
             notes: Vec::new(),
             pair: None,
@@ -199,7 +207,11 @@ impl SeedResult {
         if let Some(judgement) = &self.judgement {
             line["judgement"] = judgement.to_json();
         }
-        for (key, texts) in [("unjudged", &self.unjudged), ("notes", &self.notes)] {
+        if let Some(doubts) = &self.doubts {
+            line["doubts"] = doubts.as_str().into();
+        }
+        for (key, texts) in [("unjudged", &self.unjudged), ("notes", &self.notes), ("assumed", &self.assumed)]
+        {
             if !texts.is_empty() {
                 line[key] = json!(texts);
             }
@@ -338,6 +350,8 @@ struct StoredSeedResult {
     unjudged: OrDefault<Vec<String>>,
     notes: OrDefault<Vec<String>>,
     warnings: OrDefault<Vec<String>>,
+    doubts: Option<String>,
+    assumed: OrDefault<Vec<String>>,
     pair: Option<Box<Pair>>,
 }
 
@@ -358,6 +372,8 @@ impl TryFrom<StoredSeedResult> for SeedResult {
             unjudged: stored.unjudged.0,
             notes: stored.notes.0,
             warnings: stored.warnings.0.iter().filter_map(|name| WarningKind::named(name)).collect(),
+            doubts: stored.doubts,
+            assumed: stored.assumed.0,
             pair: stored.pair,
         })
     }
@@ -424,7 +440,10 @@ mod tests {
         let notes = vec!["A note.".to_owned()];
         let exemptions = [("silent-owner".to_owned(), 2)].into();
         let judgement = Some(SeedJudgement { unjudged: unjudged.clone(), exemptions });
-        let limited = SeedResult { judgement, unjudged, notes, ..testing::failing_outcome(4) };
+        let doubts = Some("a doubt".to_owned());
+        let assumed = vec!["a value".to_owned()];
+        let limited =
+            SeedResult { judgement, unjudged, notes, doubts, assumed, ..testing::failing_outcome(4) };
         let panicked = SeedResult::of_bug(u64::MAX, "a state that cannot be");
         for outcome in [testing::failing_outcome(3), limited, panicked] {
             let line = outcome.to_line();

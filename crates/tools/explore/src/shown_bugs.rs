@@ -35,7 +35,7 @@ pub fn shown_bugs(cases: &[BugCase], jobs: usize, interrupted: &AtomicBool) -> V
 fn shows(bug: &Bug, run: &Summary) -> bool {
     let is_found = |name: &&str| run.findings.iter().any(|it| it.id == *name || it.known_as == Some(*name));
     match bug.finds.as_slice() {
-        [] => run.expectations.iter().all(|expectation| expectation.held == Some(true)),
+        [] => run.expectations.iter().all(|expectation| expectation.held() == Some(true)),
         finds => finds.iter().all(is_found),
     }
 }

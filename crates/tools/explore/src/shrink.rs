@@ -168,9 +168,7 @@ impl Shrink {
             Some(outcome?.findings.into_iter().find(|found| found.signature == self.signature))
         };
         // Explicit faults can be removed one by one.
-        let mut planned = rcsim_runner::plan_for(scenario, scenario.seed.unwrap_or(1), &self.servers).ok()?;
-        // With an earlier `until`, the run must still continue for as long as before.
-        planned.set_end(planned.end());
+        let planned = rcsim_runner::plan_for(scenario, scenario.seed.unwrap_or(1), &self.servers).ok()?;
         let found = find(&planned)??;
         // Comparing with faithful nodes protects such an expectation too.
         let keeps_steps = self.due_to.is_empty() && is_drawn_expectation(&found, &planned);

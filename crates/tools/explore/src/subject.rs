@@ -116,6 +116,11 @@ impl<'a> Explainer<'a, '_> {
             {
                 explain(ExpectedHarm::Outage)
             }
+            Expectation::LongestOutage { limits, .. } | Expectation::TimeDown { limits, .. }
+                if limits.0.at_least.is_none() =>
+            {
+                explain(ExpectedHarm::Outage)
+            }
             Expectation::Availability { .. } => explain(ExpectedHarm::FailedRequests),
             Expectation::Answered { count, .. } if count.at_most.is_none() => {
                 explain(ExpectedHarm::FailedRequests)

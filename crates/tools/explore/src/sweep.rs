@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use rcsim_observe::Verdict;
+use rcsim_observe::{Summary, Verdict};
 use rcsim_runner::{Keep, KnownWeaknesses, Options, ServerError, Servers};
 use rcsim_scenario::Scenario;
 use thiserror::Error;
@@ -35,6 +35,8 @@ pub struct Sweep {
     pub scenario: Scenario,
     /// The seeds.
     pub seeds: Seeds,
+    /// The first seed of the whole sweep, if this is a part of it. Only the first seeds have their assumptions tested.
+    pub first_seed: u64,
     /// How the faults of each run are generated.
     pub method: Method,
     /// How to treat findings that are known weaknesses.
@@ -156,7 +158,16 @@ impl Sweep {
 
     /// Runs one seed; `None` if it was aborted.
     fn outcome(&self, seed: u64, servers: &Servers, go_on: &dyn Fn() -> bool) -> RunResult {
-        let outcome = confirmed_outcome(&self.varied(seed), &self.options(seed), servers, go_on)?;
+        let tests_assumptions =
+            seed.wrapping_sub(self.first_seed) < rcsim_runner::seeds_with_tested_assumptions(&self.scenario);
+        let scenario = self.varied(seed);
+        let options = self.options(seed);
+        let complete = |run: &mut Summary| {
+            if tests_assumptions {
+                rcsim_runner::test_assumptions(run, &scenario, &options, servers, go_on);
+            }
+        };
+        let outcome = confirmed_outcome(&scenario, &options, servers, go_on, &complete)?;
         Ok(outcome.map(|outcome| outcome.requiring_judged(self.requires_judged)))
     }
 
@@ -338,8 +349,9 @@ fn confirmed_outcome(
     options: &Options,
     servers: &Servers,
     go_on: &dyn Fn() -> bool,
+    complete: &dyn Fn(&mut Summary),
 ) -> RunResult {
-    let run = || outcome_with_servers(scenario, options, servers, go_on);
+    let run = || completed_outcome(scenario, options, servers, go_on, complete, &mut drop);
     let Some(mut first) = run()? else { return Ok(None) };
     if scenario.runs_programs() && first.ended >= RunConclusion::Judged(Verdict::Liveness) {
         let Some(second) = run()? else { return Ok(None) };
@@ -358,10 +370,23 @@ pub(crate) fn outcome_and_summary(
     go_on: &dyn Fn() -> bool,
     look: &mut dyn FnMut(Recording),
 ) -> RunResult {
+    completed_outcome(scenario, options, servers, go_on, &|_| (), look)
+}
+
+/// The same; `complete` may add the results of further runs to the summary.
+fn completed_outcome(
+    scenario: &Scenario,
+    options: &Options,
+    servers: &Servers,
+    go_on: &dyn Fn() -> bool,
+    complete: &dyn Fn(&mut Summary),
+    look: &mut dyn FnMut(Recording),
+) -> RunResult {
     let run = threads::guarded(|| {
         let mut coverage = Coverage::default();
-        let ((summary, report), transcript) =
+        let ((mut summary, report), transcript) =
             rcsim_runner::run_with_transcript(scenario, options, servers, go_on, &mut coverage)?;
+        complete(&mut summary);
         let result = SeedResult::of(scenario, options, &summary, coverage).with_limits(report.clone());
         look(Recording { summary, report, transcript });
         Ok(result)

@@ -66,6 +66,7 @@ impl SweepDefinition {
         Ok(Sweep {
             scenario: self.scenario.clone(),
             seeds: self.part()?,
+            first_seed: self.seeds.first(),
             method: self.method,
             known_weaknesses: self.known_weaknesses,
             requires_judged: self.requires_judged,

@@ -45,6 +45,10 @@ pub struct Tally {
     pub notes: BTreeMap<String, Runs>,
     /// What went wrong beside the verdicts.
     pub warnings: BTreeMap<WarningKind, Runs>,
+    /// The smallest seed that says why it is inconclusive, with its reason.
+    pub doubts: Option<(u64, String)>,
+    /// The smallest seed whose assumptions were tested, with the results.
+    pub assumed: Option<(u64, Vec<String>)>,
     /// The lines of a patch that have run. The caller of the sweep adds this, because no single run knows it.
     pub patch: Option<crate::PatchCoverage>,
 }
@@ -108,6 +112,12 @@ impl Tally {
         self.coverage.add(seed, &outcome.coverage);
         self.damage.add(seed, outcome.damage);
         self.judgements.add(seed, outcome.judgement.as_ref());
+        if let Some(doubts) = &outcome.doubts {
+            keep_first(&mut self.doubts, seed, doubts);
+        }
+        if !outcome.assumed.is_empty() {
+            keep_first(&mut self.assumed, seed, &outcome.assumed);
+        }
         for kind in &outcome.warnings {
             self.warnings.entry(*kind).and_modify(|runs| runs.add(seed)).or_insert(Runs::one(seed));
         }
@@ -184,7 +194,7 @@ impl Tally {
 
     pub(crate) fn unchecked_clause(&self) -> Option<String> {
         let ids: Vec<&str> = self.unchecked().map(|(id, _)| id.as_str()).collect();
-        (!ids.is_empty()).then(|| format!("not checked with these binaries: {}", ids.join(", ")))
+        (!ids.is_empty()).then(|| format!("not checked: {}", ids.join(", ")))
     }
 
     /// The entries of [`Tally::unjudged`] that the judgements lack: expectations, and the results of earlier releases.
@@ -195,6 +205,13 @@ impl Tally {
     /// The number of seeds at the end without a new situation.
     pub fn nothing_new_for(&self) -> u64 {
         self.coverage.last_new().map_or(0, |last| self.last_seed.saturating_sub(last))
+    }
+}
+
+/// Keeps the value of the smallest seed.
+fn keep_first<T: Clone>(first: &mut Option<(u64, T)>, seed: u64, value: &T) {
+    if first.as_ref().is_none_or(|(other, _)| seed < *other) {
+        *first = Some((seed, value.clone()));
     }
 }
 

@@ -35,6 +35,8 @@ pub(crate) fn failing_outcome(seed: u64) -> SeedResult {
         ended: RunConclusion::Judged(Verdict::Violated),
         fingerprint: format!("{seed:032x}"),
         sim_ns: 60_000_000_000,
+        doubts: None,
+        assumed: Vec::new(),
         events: 4_000 + seed,
         damage: crate::damage::Damage { lost_writes: 600 * seed, is_down: seed == 3, ..Default::default() },
         findings: vec![

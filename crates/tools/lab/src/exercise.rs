@@ -133,9 +133,9 @@ impl Grade {
             Grade::Judged { actions, seeds } => (*actions as u64, seeds),
         };
         let all = counted_with_commas(seeds.len() as u64, "seed");
-        let missed = Vec::from_iter(
-            seeds.iter().filter_map(|(seed, goals)| Some((seed, goals.iter().find(|it| !it.is_met)?))),
-        );
+        let missed = Vec::from_iter(seeds.iter().filter_map(|(seed, goals)| {
+            Some((seed, goals.iter().filter(|it| !it.is_met).min_by_key(|it| it.is_unchecked)?))
+        }));
         match missed.first() {
             Some((seed, Goal { text, seen, .. })) => {
                 format!(

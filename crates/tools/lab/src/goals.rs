@@ -13,6 +13,8 @@ pub struct Goal {
     pub text: String,
     /// One that could not be judged is not met.
     pub is_met: bool,
+    /// Whether it was neither met nor missed, which explains less than a goal that was missed.
+    pub is_unchecked: bool,
     /// What the run showed.
     pub seen: String,
 }
@@ -54,11 +56,13 @@ impl GoalWatch {
     pub(crate) fn goals(&self, scenario: &Scenario, run: &Summary) -> Vec<Goal> {
         let mut goals = Vec::from_iter(run.expectations.iter().map(|it| Goal {
             text: it.text.clone(),
-            is_met: it.held == Some(true),
+            is_met: it.held() == Some(true),
+            is_unchecked: it.held().is_none(),
             seen: it.seen.clone(),
         }));
-        let mut fail =
-            |text: &str, seen: String| goals.push(Goal { text: text.to_owned(), is_met: false, seen });
+        let mut fail = |text: &str, seen: String| {
+            goals.push(Goal { text: text.to_owned(), is_met: false, is_unchecked: false, seen })
+        };
         let limits_losses = scenario.expect.iter().any(|it| it.lost_writes().is_some());
         if limits_losses && self.has_tried_write && !self.has_written {
             fail("the cluster accepts writes", "none was acknowledged, so none could be lost".to_owned());

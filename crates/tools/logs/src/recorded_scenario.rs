@@ -78,6 +78,7 @@ pub fn scenario(incident: &LoggedIncident, explanation: &IncidentExplanation) ->
         .collect();
     let end_ms = virtual_ms.values().max().copied().unwrap_or(0);
     scenario.until = Span::from_millis(end_ms + 2 * timeout.as_millis().max(5_000));
+    scenario.set_end(rcsim_scenario::RunEnd::Until);
     let mut seen = BTreeSet::new();
     assumed.retain(|what| seen.insert(what.clone()));
     (scenario, assumed)

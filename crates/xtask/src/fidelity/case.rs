@@ -154,6 +154,7 @@ impl FaultCase {
         scenario.timeline.push(Entry::new("fault".to_owned(), When::At(at), action));
         let after = Span::from_millis(5 * self.node_timeout_ms + 5_000);
         scenario.until = at.saturating_add(after);
+        scenario.set_end(rcsim_scenario::RunEnd::Until);
         scenario
     }
 }

@@ -40,5 +40,6 @@ fn writes_per_second(clients: u32, fsync: Span, seed: u64) -> f64 {
         ..ClientSpec::named("writers")
     }];
     scenario.until = Span::from_secs(FOR_S);
+    scenario.set_end(rcsim_scenario::RunEnd::Until);
     rcsim_runner::run(&scenario, &Options::seeded(seed)).clients.ok as f64 / FOR_S as f64
 }

@@ -106,6 +106,7 @@ impl GeneratedIncident {
             "clients": [{ "name": "c1", "rate": if has_full_disk { "20/s" } else { "3/s" } }],
             "timeline": timeline,
             "until": format!("{at_ms}ms"),
+            "end": "until",
         });
         for (name, value) in settings {
             scenario["cluster"]["settings"][name] = json!(value);

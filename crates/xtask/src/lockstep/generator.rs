@@ -93,6 +93,7 @@ pub(super) fn generate_scenario(seed: u64) -> Value {
             "keep-majority": pick(random, &[true, false]),
         },
         "until": format!("{}ms", faults_end_ms + 5_000 + 2 * node_timeout_ms),
+        "end": "until",
     })
 }
 

@@ -19,7 +19,8 @@ const SCENARIO: &str = r#"{
   "cluster": { "settings": { "cluster-node-timeout": "1s" } },
   "timeline": [{ "at": "2s", "crash": "n1" }],
   "expect": [{ "eventually": "cluster-ok", "within": "5s", "of": "crash" }],
-  "until": "10s"
+  "until": "10s",
+  "end": "until"
 }"#;
 
 fn quick_cluster() -> Builder {

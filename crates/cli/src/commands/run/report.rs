@@ -8,6 +8,7 @@ use rcsim_report::ndjson::write_events;
 use rcsim_report::requests::RunRequests;
 use rcsim_report::verdict::UNJUDGED_REASONS_IN_LINE;
 use rcsim_report::{Interest, RunInfo, UnjudgedGroup, human, human_within, to_json};
+use rcsim_scenario::{FaultTimes, Scenario, Span};
 
 use super::{RunResult, RunSetup};
 use crate::exit::{CommandError, Exit};
@@ -113,11 +114,10 @@ fn print_checks(setup: &RunSetup<'_>, result: RunResult) -> Result<(), CommandEr
 
 /// Prints the conditions of an imported scenario, and how to create its cluster if the file does not.
 fn print_import_notes(setup: &RunSetup<'_>) -> Result<(), CommandError> {
-    let Some(imported) = &setup.source.imported else { return Ok(()) };
-    if !imported.conditions.is_empty() {
-        let lines: String = imported.conditions.iter().map(|it| format!("  {}\n", in_line(it))).collect();
-        print_note(setup, &format!("this verdict depends on conditions that rcsim cannot check:\n{lines}"))?;
-    }
+    let Some(imported) = &setup.source.imported else {
+        return print_conditions(setup, &conditions_of_recorded_cluster(&setup.scenario));
+    };
+    print_conditions(setup, &imported.conditions)?;
     if let Some(creation) = &imported.creation
         && !setup.arguments.common.compose.create
     {
@@ -128,6 +128,33 @@ fn print_import_notes(setup: &RunSetup<'_>) -> Result<(), CommandError> {
         print_note(setup, &text)?;
     }
     Ok(())
+}
+
+fn print_conditions(setup: &RunSetup<'_>, conditions: &[String]) -> Result<(), CommandError> {
+    if conditions.is_empty() {
+        return Ok(());
+    }
+    let lines: String = conditions.iter().map(|it| format!("  {}\n", in_line(it))).collect();
+    print_note(setup, &format!("this verdict depends on conditions that rcsim cannot check:\n{lines}"))
+}
+
+/// The node tables of a real cluster, as `import nodes` reads them, show neither its version nor its node timeout.
+fn conditions_of_recorded_cluster(scenario: &Scenario) -> Vec<String> {
+    let cluster = &scenario.cluster;
+    if cluster.nodes.iter().all(|node| node.nodes_conf.is_empty()) {
+        return Vec::new();
+    }
+    let usual = Scenario::named("");
+    let timeout = FaultTimes::of(&usual);
+    let conditions = [
+        (cluster.version == usual.cluster.version)
+            .then(|| format!("the cluster runs {}; if not, add --set version=…", cluster.version.name())),
+        (FaultTimes::of(scenario) == timeout).then(|| {
+            let time = Span::from_millis(timeout.timeout_ms);
+            format!("its node timeout is {time}; if not, add --set cluster-node-timeout=…")
+        }),
+    ];
+    conditions.into_iter().flatten().collect()
 }
 
 /// Adds a note to a text report. With any other format it goes to standard error, so that the output can be parsed.

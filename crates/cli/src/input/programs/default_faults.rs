@@ -99,7 +99,7 @@ fn measure(
     let go_on = || !interrupted.load(Ordering::Relaxed);
     let servers = servers::for_scenario(servers, &calm)?;
     let (run, _) = rcsim_runner::run_with_servers(&calm, &options, &servers, &go_on, &mut ())?;
-    if run.expectations.iter().any(|expectation| expectation.held == Some(false)) {
+    if run.expectations.iter().any(|expectation| expectation.held() == Some(false)) {
         terminal.warning("the program fails even without faults, so it gets none");
         return Ok((calm, None));
     }

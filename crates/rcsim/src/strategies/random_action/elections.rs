@@ -3,9 +3,10 @@
 //! A scene is made of single faults, so shrinking can remove each of them.
 
 use rcsim_protocol::bus::MessageKind;
-use rcsim_scenario::{Action, Argument, Distribution, EventFilter, Scenario, Span, Target, Traffic, When};
+use rcsim_scenario::{
+    Action, Argument, Distribution, EventFilter, FaultTimes, Scenario, Span, Target, Traffic, When,
+};
 
-use super::timing::Timing;
 use super::{Course, Dice, Family, Fault, Kind, RandomAction, SHORTEST_MS, shards_and_ranks};
 use crate::strategies::fault_list::BEGIN_MS;
 
@@ -62,7 +63,7 @@ pub(in crate::strategies) fn play_scenes(
             shard: (first_shard + index) % shards,
             rank: dice.between(1, (ranks as u64 - 1).max(1)) as usize,
             now_ms: end_ms + drawn.gap_ms,
-            timing: Timing::of(scenario),
+            timing: FaultTimes::of(scenario),
             dice,
             faults: Vec::new(),
         };
@@ -86,25 +87,25 @@ struct Stage {
     rank: usize,
     /// The time of the next fault.
     now_ms: u64,
-    timing: Timing,
+    timing: FaultTimes,
     dice: Dice,
     faults: Vec<Fault>,
 }
 
 impl Stage {
     fn death(&mut self) {
-        self.add_to_master(Family::Crash, self.timing.failover_ms).course = Course::ForGood;
+        self.add_to_master(Family::Crash, self.timing.failover_ms()).course = Course::ForGood;
     }
 
     fn fault_at_election(&mut self) {
-        let length_ms = self.timing.length_ms(&mut self.dice);
-        let away_ms = self.timing.beyond_failover_ms(&mut self.dice);
+        let length_ms = self.timing.length_ms(&mut |low, high| self.dice.between(low, high));
+        let away_ms = self.timing.beyond_failover_ms(&mut |low, high| self.dice.between(low, high));
         let moment = self.dice.pick(&[Moment::Request, Moment::Vote, Moment::Promotion]);
         self.add_to_master(Family::Crash, away_ms);
         self.faults.push(Fault {
             course: Course::AtElection(moment),
             // The trigger decides when it really begins. This is the latest time, which the next scene waits for.
-            at_ms: self.now_ms + self.timing.failover_ms,
+            at_ms: self.now_ms + self.timing.failover_ms(),
             length_ms,
             nodes: vec![(self.shard, 0)],
             ..self.drawn.clone()
@@ -125,7 +126,7 @@ impl Stage {
         let lag_ms = self.dice.between(300, 900);
         self.add_step(Step::Lag, lag_ms + SHORTEST_MS);
         self.now_ms += lag_ms;
-        let away_ms = self.timing.beyond_failover_ms(&mut self.dice);
+        let away_ms = self.timing.beyond_failover_ms(&mut |low, high| self.dice.between(low, high));
         self.add_to_master(Family::PowerOff, away_ms);
     }
 
@@ -162,7 +163,7 @@ impl Stage {
     fn late_votes(&mut self, shards: usize) {
         let retry_ms = self.timing.retry_ms() + 500;
         let paused_ms = retry_ms + self.dice.between(150, 500);
-        self.add_to_master(Family::Crash, paused_ms + self.timing.failover_ms);
+        self.add_to_master(Family::Crash, paused_ms + self.timing.failover_ms());
         for offset in 1..=(shards - 1) / 2 {
             self.add_to_master(Family::Pause, paused_ms).nodes[0].0 += offset;
         }

@@ -49,7 +49,7 @@ impl Bug {
 
 fn observed_by_expectations(run: &Summary, binaries: &BinaryReport) -> Observed {
     let unjudged = &binaries.unjudged_expectations;
-    let open = run.expectations.iter().filter(|expectation| expectation.held != Some(true)).count();
+    let open = run.expectations.iter().filter(|expectation| expectation.held() != Some(true)).count();
     match unjudged.first() {
         _ if open > unjudged.len() => Observed::NotShown,
         Some(first) => Observed::Unobservable(first.reason.clone()),

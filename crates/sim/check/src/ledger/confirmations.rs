@@ -9,6 +9,8 @@ const MOST_CONNECTIONS: usize = 65_536;
 pub(super) struct Confirmations {
     /// The largest number of replicas that WAIT has reported for a write; `None` before the first acknowledged write.
     best: Option<u32>,
+    /// The acknowledged writes whose loss would be noticed.
+    writes: u64,
     /// The connections of applications that have written. WAIT on any other connection confirms nothing.
     writers: BTreeSet<u32>,
 }
@@ -18,6 +20,15 @@ impl Confirmations {
         self.best
     }
 
+    pub(super) fn writes(&self) -> u64 {
+        self.writes
+    }
+
+    /// Counts a write of a simulated client, or one that a node has executed for an application.
+    pub(super) fn count_write(&mut self) {
+        self.writes += 1;
+    }
+
     /// Notes an acknowledged write, with the result of its WAIT if it had one.
     pub(super) fn note_acknowledged(&mut self, replicas: Option<u32>) {
         self.best = self.best.max(Some(replicas.unwrap_or(0)));
@@ -25,6 +36,7 @@ impl Confirmations {
 
     /// Notes that a node has executed a write of an application.
     pub(super) fn note_writer(&mut self, connection: u32) {
+        self.count_write();
         self.writers.insert(connection);
         if self.writers.len() > MOST_CONNECTIONS {
             self.writers.pop_first();

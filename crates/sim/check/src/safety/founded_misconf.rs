@@ -42,11 +42,12 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
 const MANUAL: &str = "\
 A master refuses writes with MISCONF after a failed save, but only until the next one succeeds
 ([RB-3](../rules/16-persistence-and-startup.md#RB-3)). It may take five cron periods longer. The other reason is an error of
-the AOF, which can outlast the disk's fault ([AO-11](../rules/16-persistence-and-startup.md#AO-11)). So a process that has used
-an AOF is left out once its disk has had a fault.
+the AOF, which can outlast the disk's fault ([AO-11](../rules/16-persistence-and-startup.md#AO-11)). A failed fsync in the
+background has no event. So if a process has used an AOF and its disk has had a fault, a refusal without a visible reason leaves
+S39 not judged.
 
 S39 is judged at the end of the run, and the finding names the time of the refusal. rcsim cannot see how a server binary
-rates the result of each save, so such a refusal by a binary leaves S39 not judged.";
+rates the result of each save, so such a refusal by a binary leaves S39 not judged too.";
 
 const CRON_PERIODS: u64 = 5;
 
@@ -55,7 +56,8 @@ const CRON_PERIODS: u64 = 5;
 struct Period {
     from_ns: u64,
     until_ns: u64,
-    is_binary: bool,
+    /// Whether it may have had a reason that no event shows.
+    may_hide_reason: bool,
 }
 
 /// The reasons of one process.
@@ -127,7 +129,7 @@ impl Invariant for FoundedMisconf {
             refusal.from_ns / 1_000_000,
             refusal.until_ns / 1_000_000
         );
-        if refusal.is_binary {
+        if refusal.may_hide_reason {
             return findings.not_judged(&DESCRIPTION, format!("rcsim could not see why {what}"));
         }
         let text = format!("{what}, although neither its last save nor its AOF had failed.");
@@ -157,12 +159,16 @@ impl Host {
         let troubled_ns = scene.world.disk_troubled_until_ns(place);
         // A failed fsync in the background has no event.
         if self.reasons.has_used_aof && troubled_ns > self.reasons.started_ns {
-            return;
+            return self.periods.push(Period {
+                from_ns: since_ns,
+                until_ns: scene.now_ns,
+                may_hide_reason: true,
+            });
         }
         // A blocked process may have a reason whose event is still to come.
         let from_ns = since_ns.max(troubled_ns).max(scene.world.stalled_until_ns(place));
-        let is_binary = scene.facts.blind_spots.has_run_binary(place);
-        self.periods.push(Period { from_ns, until_ns: scene.now_ns, is_binary });
+        let may_hide_reason = scene.facts.blind_spots.has_run_binary(place);
+        self.periods.push(Period { from_ns, until_ns: scene.now_ns, may_hide_reason });
     }
 }
 
@@ -237,6 +243,8 @@ mod tests {
             bench.world.places[0].node.settings.appendonly = appendonly;
             bench.world.places[0].disk_troubled_until_ns = troubled_ns;
             assert_eq!(violations(&mut bench, &[SAVED_RDB], 9000), broken, "{appendonly} {troubled_ns}");
+            let is_left_out = bench.checks.not_judged("", &bench.world).iter().any(|it| it.id == "S39");
+            assert_eq!(is_left_out, broken == 0, "{appendonly} {troubled_ns}");
         }
     }
 

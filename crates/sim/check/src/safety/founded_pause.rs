@@ -15,8 +15,8 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     name: "paused only for a reason",
     kind: FindingKind::Safety,
     sentence: "A master that sees the cluster as up accepts writes within 5 cron periods after a shutdown has been \
-        cancelled, and at the end of the run. The end is not judged after a shutdown, and nothing is once the process has had a \
-        CLIENT PAUSE, a manual failover or an atomic slot migration.",
+        cancelled, and at the end of the run. A pause is not judged once the process has had a CLIENT PAUSE, a manual \
+        failover or an atomic slot migration, nor at the end after a shutdown.",
     rules: &["RB-7"],
     cost: Cost::PerEvent,
     needs: &[
@@ -42,8 +42,8 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
 const MANUAL: &str = "\
 A shutdown pauses writes while it waits for replicas ([RB-7](../rules/16-persistence-and-startup.md#RB-7)). If it fails or
 is aborted, the master accepts writes again within five cron periods. At the end of the run, a master that has never begun
-a shutdown must accept writes too. A process is left out once it has had a CLIENT PAUSE, a manual failover or an atomic slot
-migration, because their pauses can overlap with that of the shutdown. [L7](#L7) judges the pause of a manual failover.";
+a shutdown must accept writes too. The pauses of a CLIENT PAUSE, a manual failover and an atomic slot migration can overlap with
+that of the shutdown. So if a process has had one of these and is still paused, S34 is not judged. [L7](#L7) judges the pause of a manual failover.";
 
 const CRON_PERIODS: u64 = 5;
 
@@ -97,9 +97,13 @@ impl Invariant for FoundedPause {
                 continue;
             };
             // The event of a new reason may still wait for a blocked process.
-            if !pauses.has_other_reason && scene.has_run_freely(*place, since_ns) && is_paused(*place, scene)
-            {
-                let name = scene.place_name(*place);
+            if !scene.has_run_freely(*place, since_ns) || !is_paused(*place, scene) {
+                continue;
+            }
+            let name = scene.place_name(*place);
+            if pauses.has_other_reason {
+                findings.not_judged(&DESCRIPTION, unknown_reason(&name));
+            } else {
                 let text = format!("{name} still pauses writes, although its shutdown was cancelled.");
                 findings.report(scene, Violation::new(&DESCRIPTION, vec![*place], text));
             }
@@ -109,16 +113,22 @@ impl Invariant for FoundedPause {
     fn finish(&mut self, scene: Scene<'_>, findings: &mut dyn Findings) {
         for place in scene.facts.places() {
             let pauses = self.processes.get(&place).copied().unwrap_or_default();
-            let has_had_reason = pauses.has_other_reason || pauses.has_had_shutdown;
-            if !has_had_reason && scene.has_run_freely(place, 0) && is_paused(place, scene) {
-                let text = format!(
-                    "{} pauses writes, although nothing has asked for that.",
-                    scene.place_name(place)
-                );
+            if !is_paused(place, scene) {
+                continue;
+            }
+            let name = scene.place_name(place);
+            if pauses.has_other_reason || pauses.has_had_shutdown {
+                findings.not_judged(&DESCRIPTION, unknown_reason(&name));
+            } else if scene.has_run_freely(place, 0) {
+                let text = format!("{name} pauses writes, although nothing has asked for that.");
                 findings.report(scene, Violation::new(&DESCRIPTION, vec![place], text).in_case("no-reason"));
             }
         }
     }
+}
+
+fn unknown_reason(node: &str) -> String {
+    format!("{node} paused writes, and rcsim could not see whether it still had a reason")
 }
 
 /// Whether a master that is up would not accept a write to its own slots.
@@ -161,6 +171,8 @@ mod tests {
             bench.advance(SECOND);
             bench.finish();
             assert_eq!(bench.broken("S34"), broken, "{what:?}");
+            let is_left_out = bench.checks.not_judged("", &bench.world).iter().any(|it| it.id == "S34");
+            assert_eq!(is_left_out, broken == 0, "{what:?}");
         }
     }
 }

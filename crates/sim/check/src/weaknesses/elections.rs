@@ -213,6 +213,12 @@ pub(super) const DETECTORS: &[Detector] = &[
         |it, scene| blocked(Obstacle::Vanished, it, scene),
     ),
     weakness(
+        "HS-04",
+        &["L4"],
+        "voters had forgotten a candidate from its first election until its data was too old, and the others are no majority",
+        |it, scene| blocked(Obstacle::Forgotten, it, scene),
+    ),
+    weakness(
         "EL-06",
         &["L4"],
         "a candidate was outvoted in each election, and one of another shard got votes",

@@ -34,7 +34,8 @@ pub(super) const DETECTORS: &[Detector] = &[
         "X-25",
         &["S11"],
         "the successor moved to this master and has not synced since; it ran with offset 0, or had no link to give up \
-         when it moved, or no other replica of the master is running",
+         when it moved, or no other replica of the master is running, or that master was promoted by force since the \
+         successor's last sync",
         successors::moved_without_advantage,
     ),
     weakness(

@@ -1,4 +1,4 @@
-//! Changes of a scenario that were tried, to see whether it then loses less or stays down.
+//! Changes of a scenario that were tried, to see whether it then loses less.
 
 use std::ops::AddAssign;
 
@@ -62,31 +62,4 @@ impl AddAssign for TrialCost {
         self.not_served += other.not_served;
         self.without_writes_ns += other.without_writes_ns;
     }
-}
-
-/// A run with competing elections, repeated with the same seed and a slower disk.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct SlowerDisk {
-    /// The value of `disk.fsync`, in ns.
-    pub fsync_ns: u64,
-    /// The result; `None` if the run was too large to repeat, or if the two runs cannot be compared.
-    pub outage: Option<TrialOutage>,
-}
-
-impl SlowerDisk {
-    /// The outage of a rerun with this time for an fsync, in ns.
-    pub const fn new(fsync_ns: u64, outage: Option<TrialOutage>) -> SlowerDisk {
-        SlowerDisk { fsync_ns, outage }
-    }
-}
-
-/// How long slots were down in a repeated run.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct TrialOutage {
-    /// The time in which at least one slot was down, in ns.
-    pub down_ns: u64,
-    /// Whether a slot was still down when the scenario ended.
-    pub is_still_down: bool,
 }

@@ -19,7 +19,7 @@ pub(super) fn clauses(run: &Summary) -> Vec<String> {
     let first = shortfalls(run).first().map(|(_, shortfall)| *shortfall);
     let mut clauses = Vec::from_iter(first.map(Shortfall::clause));
     for held in [Some(false), None] {
-        let missed = Vec::from_iter(run.expectations.iter().filter(|result| result.held == held));
+        let missed = Vec::from_iter(run.expectations.iter().filter(|result| result.held() == held));
         let is_first_among_them = first.is_some_and(|first| first.is_open == held.is_none());
         let count = missed.len().saturating_sub(usize::from(is_first_among_them));
         let noun = agreeing(count, "expectation", "expectations");
@@ -30,7 +30,9 @@ pub(super) fn clauses(run: &Summary) -> Vec<String> {
         match (count, missed.as_slice()) {
             (0, _) => {}
             (_, [only]) if first.is_none() => {
-                clauses.push(format!("an expectation {predicate}: {}", only.text))
+                let unchecked = run.unchecked.iter().find(|it| it.title == only.text);
+                let why = unchecked.map(|it| format!(" ({})", it.reason)).unwrap_or_default();
+                clauses.push(format!("an expectation {predicate}: {}{why}", only.text));
             }
             _ if first.is_some() => clauses.push(format!("{count} more {noun} {predicate}")),
             _ => clauses.push(format!("{count} {noun} {predicate}")),

@@ -29,9 +29,15 @@ pub(super) fn unexplained(run: &Summary) -> Vec<String> {
 
 /// The known weaknesses that struck, each with its effects.
 pub(crate) fn known_weaknesses(run: &Summary) -> Vec<String> {
-    let names = distinct(run.findings.iter().filter_map(|finding| finding.known_as));
+    weaknesses_among(run, &|_| true)
+}
+
+/// The same for some of the findings.
+pub(super) fn weaknesses_among(run: &Summary, is_meant: &dyn Fn(&Finding) -> bool) -> Vec<String> {
+    let findings = || run.findings.iter().filter(|finding| is_meant(finding));
+    let names = distinct(findings().filter_map(|finding| finding.known_as));
     let clause = |name: &str| {
-        let effects = effects(run, run.findings.iter().filter(|finding| finding.known_as == Some(name)));
+        let effects = effects(run, findings().filter(|finding| finding.known_as == Some(name)));
         format!("{} because of the known weakness W-{name}", enumerated(&effects, "and"))
     };
     shortened(

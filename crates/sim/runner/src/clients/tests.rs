@@ -28,7 +28,7 @@ fn a_client_that_stays_with_a_dead_master_misses_its_availability() {
         r#"{ "at": "20s", "crash": "n1" }"#,
         r#""until": "180s", "expect": [{ "availability": "99%", "client": "app" }, { "availability": "10%" }]"#,
     );
-    let held: Vec<Option<bool>> = run.expectations.iter().map(|it| it.held).collect();
+    let held: Vec<Option<bool>> = run.expectations.iter().map(|it| it.held()).collect();
     assert_eq!(held, [Some(false), Some(true)], "{:?}", run.expectations);
     // 50 a second since the crash, except for the last second.
     assert!((7_850..=7_950).contains(&run.clients.unanswered), "{:?}", run.clients);

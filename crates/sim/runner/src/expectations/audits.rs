@@ -1,7 +1,7 @@
 //! Turns the reports of audits into results. The judge gets each flaw at once, while the cluster still shows its cause.
 
 use rcsim_observe::audit::{AuditReport, AuditStage, Flaw};
-use rcsim_observe::{FindingFacts, WorldView};
+use rcsim_observe::{Examined, FindingFacts, Subject, WorldView};
 use rcsim_scenario::{AuditDemand, Entry};
 use rcsim_world::World;
 
@@ -109,7 +109,7 @@ impl Progress {
         if self.failure.is_none() && self.has_ended {
             let Some(obstacle) = &self.obstacle else {
                 let seen = if self.has_known_flaws { "only differences with a known cause" } else { "yes" };
-                return all.add_held(text, seen.to_owned());
+                return all.add_program_met(text, seen.to_owned());
             };
             // A drawn plan has tested much else. A user has asked for this very check.
             all.is_inconclusive |= !entry.origin.is_drawn();
@@ -136,7 +136,7 @@ impl Progress {
             }
             None => plain(format!("{} did not finish", entry.id), "it should".to_owned()),
         });
-        all.add_missed(text, seen.to_owned(), Miss::Broken, missed);
+        all.add_missed(text, seen.to_owned(), Examined::one(Subject::Programs), missed);
     }
 }
 

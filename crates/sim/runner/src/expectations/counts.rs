@@ -1,7 +1,7 @@
 //! Counts operations, losses and findings, and compares the numbers with the expected ones.
 
 use rcsim_check::{OperationLog, WriteLedger, stale_reads};
-use rcsim_observe::Finding;
+use rcsim_observe::{Finding, OperationKind};
 use rcsim_scenario::{ClientSpec, Count, LostWrites, Ratio};
 
 use super::{Tally, sentence};
@@ -24,6 +24,20 @@ pub(super) fn stale(
     reads.iter().filter(|read| index.is_none_or(|index| read.client == index)).count() as u64
 }
 
+/// The number of answered reads of one client, or of all, that could have been stale: none if nobody has written.
+pub(super) fn checked_reads(client: Option<u32>, operations: &OperationLog) -> u64 {
+    let mut reads = 0;
+    let mut has_write = false;
+    operations.visit(|_, operation| {
+        operation.each_part(&mut |_, kind, outcome| {
+            let is_read = matches!(kind, OperationKind::Get | OperationKind::List);
+            reads += u64::from(is_read && outcome.is_ok() && client.is_none_or(|it| it == operation.client));
+            has_write |= kind.is_write() && outcome.is_ok();
+        });
+    });
+    if has_write { reads } else { 0 }
+}
+
 /// The number of lost writes that an expectation counts.
 pub(super) fn lost(wanted: LostWrites, ledger: &WriteLedger) -> u64 {
     ledger.losses().iter().filter(|loss| wanted.counts(loss)).count() as u64
@@ -34,7 +48,7 @@ pub(super) fn share(tally: Tally, at_least: Ratio) -> Result<String, String> {
     let enough = u128::from(good) * u128::from(at_least.denominator)
         >= u128::from(all) * u128::from(at_least.numerator);
     let seen = format!("{good} of {all}");
-    if enough && all > 0 { Ok(seen) } else { Err(seen) }
+    if enough { Ok(seen) } else { Err(seen) }
 }
 
 pub(super) fn counted(count: Count, number: u64) -> Result<String, String> {

@@ -5,7 +5,7 @@ use rcsim_scenario::{Expectation, LostWrites};
 use super::miss::Miss;
 
 /// Whether more time could undo this miss of an expectation about the whole run. `number` is what it has counted so
-/// far, if it is about the operations of clients.
+/// far, if it is about the operations of clients or about time.
 pub(super) fn may_still_hold(spec: &Expectation, miss: Miss, number: u64) -> bool {
     match spec {
         Expectation::Eventually { .. }
@@ -15,6 +15,9 @@ pub(super) fn may_still_hold(spec: &Expectation, miss: Miss, number: u64) -> boo
         Expectation::LostAcknowledgedWrites(LostWrites { count, .. })
         | Expectation::Answered { count, .. }
         | Expectation::StaleReads { count, .. } => number < count.at_least,
+        Expectation::LongestOutage { limits, .. } | Expectation::TimeDown { limits, .. } => {
+            limits.0.at_least.is_some_and(|least| number < least.as_nanos())
+        }
         Expectation::Linearizable(wanted) => !wanted,
         Expectation::Finding(_)
         | Expectation::Availability { .. }

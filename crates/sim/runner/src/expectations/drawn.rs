@@ -6,7 +6,7 @@ use rcsim_protocol::Reply;
 use rcsim_scenario::{Argument, Expectation, Target};
 use rcsim_world::{CommandResult, World};
 
-use super::{Expectations, programs};
+use super::{Answer, Expectations};
 use crate::judge::Judge;
 
 /// The commands whose replies depend on no other node.
@@ -15,11 +15,8 @@ const LOCAL_COMMANDS: [&str; 6] = ["BGREWRITEAOF", "BGSAVE", "CONFIG", "ECHO", "
 const CLUSTER_DOWN: &str = "CLUSTERDOWN";
 
 impl Expectations {
-    /// Judges the programs that are left, and asks for the causes of drawn misses. It precedes [`Expectations::finish`].
+    /// Asks for the causes of drawn misses, after [`Expectations::evaluate`].
     pub(crate) fn explain_misses(&mut self, judge: &mut Judge, world: &World, now_ns: u64) {
-        if !self.is_closed {
-            self.replies.extend(programs::judge(world, now_ns));
-        }
         let mut explain = |dependence: Option<Dependence>, at_ns| match judge.explain_step(
             dependence?,
             at_ns,
@@ -30,18 +27,8 @@ impl Expectations {
             }
             _ => None,
         };
-        for item in &mut self.items {
-            let missed_ns = match &item.judged {
-                Some(judged) => {
-                    if judged.is_err() {
-                        item.checked_ns
-                    } else {
-                        None
-                    }
-                }
-                None => item.bound.outcome().and_then(Result::err).map(|(at_ns, _)| at_ns),
-            };
-            item.known_cause = missed_ns.and_then(|at_ns| explain(item.dependence.take(), at_ns));
+        for item in self.items.iter_mut().filter(|item| matches!(item.answer, Some(Answer::Missed(..)))) {
+            item.known_cause = explain(item.dependence.take(), item.missed_ns(now_ns));
         }
         for reply in self.replies.iter_mut().filter(|reply| reply.verdict.is_err()) {
             reply.known_cause = explain(reply.dependence.take(), reply.ended_ns);
@@ -87,13 +74,13 @@ mod tests {
     fn verdict(end: &str, origin: &str, at: &str, step: &str, node: &str) -> Verdict {
         let step = step.replace("NODE", node);
         let text = format!(
-            r#"{{ "name": "x", "cluster": {{ "version": "valkey-9.1" }}, "until": "400ms", "timeline": [
+            r#"{{ "name": "x", "generated": true, "end": "until", "cluster": {{ "version": "valkey-9.1" }}, "until": "400ms", "timeline": [
                 {{ "at": "200ms", {end} }}, {{ "origin": "{origin}", "at": "{at}", {step}, "must-fire": false }}] }}"#
         );
         let scenario = rcsim_scenario::parse(&text, "x.json", &crate::vocabulary());
         let run = crate::run(&scenario.unwrap_or_else(|errors| panic!("{errors}")), &Options::seeded(1));
         let is_counted = run.judgement().exemptions().any(|(name, _)| name == "known-crash");
-        assert_eq!(run.expectations[0].held, (!is_counted).then_some(false));
+        assert_eq!(run.expectations[0].held(), (!is_counted).then_some(false));
         run.verdict
     }
 

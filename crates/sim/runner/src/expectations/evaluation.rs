@@ -1,12 +1,46 @@
-//! Evaluates one expectation at the end of the scenario's period.
+//! Evaluates one expectation, from the measures of the finished run and from what was noted on the way.
 
-use rcsim_observe::{ExpectationPosition, Loss};
-use rcsim_scenario::{Count, Expectation};
+use rcsim_check::OperationLog;
+use rcsim_observe::impact::Requests;
+use rcsim_observe::{Examined, ExpectationPosition, LastingOutage, Loss, Subject};
+use rcsim_protocol::SLOT_COUNT;
+use rcsim_scenario::{Count, Expectation, FaultTimes, State};
+use rcsim_world::World;
 
-use super::counts::{counted, lost, number_of, seen_often, share, shown, stale};
-use super::{Evaluation, Miss, RunEnd, Tally, TimeLimit, TrackedExpectation};
+use super::changes::Changes;
+use super::counts::{checked_reads, counted, lost, number_of, seen_often, share, shown, stale};
+use super::outages::OutageLimit;
+use super::state_log::{StateLog, absences_of_service, unserved_at};
+use super::time_limit::{Course, TimeLimits, Timeliness};
+use super::{Miss, RunEnd, Tally, TrackedExpectation};
 use super::{instant, order, readable, sentence, unobservable};
-use crate::clients::answered;
+
+/// The result of an expectation, before its evidence is added.
+#[derive(Clone, Debug)]
+pub(super) enum Answer {
+    /// It held, and this was seen.
+    Held(String),
+    /// It was missed in this way, and this was seen.
+    Missed(Miss, String),
+    /// The run ended too early, for this reason.
+    CutShort(String),
+}
+
+impl Answer {
+    pub(super) fn of(miss: Miss, result: Result<String, String>) -> Answer {
+        result.map_or_else(|seen| Answer::Missed(miss, seen), Answer::Held)
+    }
+}
+
+/// What the clients have done, up to a check or in the whole run.
+pub(super) struct ClientFacts<'a> {
+    pub(super) world: &'a World,
+    pub(super) operations: &'a OperationLog,
+    /// Its losses must have been counted.
+    pub(super) ledger: &'a rcsim_check::WriteLedger,
+    /// The served and the due requests of one client, or of all.
+    pub(super) requests: &'a dyn Fn(Option<u32>) -> (u64, u64),
+}
 
 impl TrackedExpectation {
     /// `check` is the id of its entry, unless it is in the list `expect`.
@@ -19,12 +53,14 @@ impl TrackedExpectation {
             events,
             seen: 0,
             tally: Tally::default(),
-            bound: TimeLimit::default(),
-            judged: None,
-            miss: Miss::Broken,
+            subjects: 0,
+            limits: TimeLimits::default(),
+            log: None,
+            lateness: None,
+            answer: None,
             checked_ns: None,
-            closed: None,
             unknown_losses: None,
+            is_drawn: false,
             dependence: None,
             known_cause: None,
         }
@@ -38,13 +74,6 @@ impl TrackedExpectation {
         }
     }
 
-    pub(super) fn arm_after_last_fault(&mut self, at_ns: u64) {
-        if let Expectation::Eventually { within, of: None, .. } = &self.spec {
-            self.bound.disarm();
-            self.bound.arm(at_ns + within.as_nanos());
-        }
-    }
-
     /// The first write to which it refers, if it is about lost writes.
     pub(super) fn first_loss(&self, end: &RunEnd<'_>) -> Option<Loss> {
         let wanted = self.spec.lost_writes()?;
@@ -52,74 +81,210 @@ impl TrackedExpectation {
         losses.filter(|loss| wanted.counts(loss)).min_by_key(|loss| loss.noticed_ns)
     }
 
-    /// Evaluates it for the last time.
-    pub(super) fn close(&mut self, end: &RunEnd<'_>) -> Evaluation {
-        if self.checked_ns.is_none() {
-            self.unknown_losses = unobservable::obstacle_to_losses(&self.spec, end.ledger);
-            self.tally = end.tally_for(&self.spec);
-        }
-        self.bound.close(&self.spec, end.world, end.now_ns);
-        self.evaluate(end)
+    /// The time of its miss, in ns.
+    pub(super) fn missed_ns(&self, end_ns: u64) -> u64 {
+        self.lateness.as_ref().map(|it| it.at_ns).or(self.checked_ns).unwrap_or(end_ns)
     }
 
-    fn evaluate(&self, end: &RunEnd<'_>) -> Evaluation {
-        let now = self.checked_ns.unwrap_or(end.now_ns);
-        let evaluation = |miss, result| Evaluation { at_ns: now, miss, result };
-        let plain = |result| evaluation(Miss::Broken, result);
-        if let Some(judged) = &self.judged {
-            return evaluation(self.miss, judged.clone());
+    /// What it has examined, or else why there was nothing.
+    pub(super) fn evidence(&self) -> Result<Examined, &'static str> {
+        let (subject, lack) = match &self.spec {
+            Expectation::LostAcknowledgedWrites(_) => (
+                Subject::Writes,
+                "no write was acknowledged whose loss rcsim would notice; add a client that writes",
+            ),
+            Expectation::StaleReads { .. } => {
+                (Subject::Reads, "no answered read could have been stale; add clients that write and read")
+            }
+            Expectation::Answered { .. } | Expectation::Availability { .. } => {
+                (Subject::Requests, "no request was due; add a client")
+            }
+            Expectation::Linearizable(_) => (Subject::Keys, "no key could be checked"),
+            Expectation::LongestOutage { .. } | Expectation::TimeDown { .. } => {
+                (Subject::Slots, "no slot was ever served")
+            }
+            spec if instant::is_about_replicas(spec) && !self.is_drawn => {
+                (Subject::Replicas, "none of its nodes is a running replica")
+            }
+            _ => (Subject::Nodes, "its target matches no node"),
+        };
+        Examined::of(self.subjects, subject).ok_or(lack)
+    }
+
+    /// Counts the nodes that it is about now. A target such as `replicas` may match them only for a while.
+    pub(super) fn count_nodes(&mut self, world: &World, now_ns: u64) {
+        self.subjects = self.subjects.max(instant::nodes_concerned(&self.spec, self.is_drawn, world, now_ns));
+    }
+
+    /// Evaluates it if it counts operations or lost writes.
+    pub(super) fn count_operations(&mut self, facts: &ClientFacts<'_>) {
+        let ClientFacts { operations, ledger, .. } = *facts;
+        let clients = &facts.world.scenario().clients;
+        let requests = |client: &Option<String>| {
+            let (number, out_of) = (facts.requests)(number_of(client.as_deref(), clients));
+            Tally { number, out_of }
+        };
+        let (tally, result) = match &self.spec {
+            Expectation::LostAcknowledgedWrites(wanted) => {
+                self.unknown_losses = unobservable::obstacle_to_losses(&self.spec, ledger);
+                let tally = Tally { number: lost(*wanted, ledger), out_of: ledger.followed_writes() };
+                (tally, counted(wanted.count, tally.number))
+            }
+            Expectation::StaleReads { client, count } => {
+                let number = stale(client.as_deref(), clients, operations, ledger);
+                let out_of = checked_reads(number_of(client.as_deref(), clients), operations);
+                (Tally { number, out_of }, counted(*count, number))
+            }
+            Expectation::Answered { client, count } => {
+                let tally = requests(client);
+                (tally, counted(*count, tally.number))
+            }
+            Expectation::Availability { client, at_least } => {
+                let tally = requests(client);
+                (tally, share(tally, *at_least))
+            }
+            _ => return,
+        };
+        self.tally = tally;
+        self.subjects = tally.out_of.max(tally.number);
+        self.answer = Some(Answer::of(Miss::Broken, result));
+    }
+
+    /// Evaluates an expectation about linearizability.
+    pub(super) fn judge_order(&mut self, wanted: bool, consistency: &rcsim_observe::Consistency) {
+        let (miss, result) = order::judge(wanted, consistency);
+        self.subjects =
+            consistency.linearizable + (consistency.broken.len() + consistency.undecided.len()) as u64;
+        self.answer = Some(Answer::of(miss, result));
+    }
+
+    /// Gives it its answer, unless its `check` has done that.
+    pub(super) fn evaluate(&mut self, logs: &[StateLog], changes: &Changes, end: &RunEnd<'_>) {
+        if self.checked_ns.is_none() {
+            let requests = |client| end.requests(client);
+            let RunEnd { world, operations, ledger, .. } = *end;
+            self.count_operations(&ClientFacts { world, operations, ledger, requests: &requests });
         }
-        match &self.spec {
-            Expectation::Eventually { .. } => match self.bound.outcome() {
-                None => evaluation(
-                    Miss::Unseen,
-                    Err("the event that starts the time limit did not happen in time".to_owned()),
-                ),
-                Some(Ok(seen)) => plain(Ok(seen)),
-                Some(Err((at_ns, seen))) => Evaluation { at_ns, miss: Miss::Late, result: Err(seen) },
-            },
+        if self.answer.is_none() {
+            self.count_nodes(end.world, end.now_ns);
+            self.subjects = self.subjects.max(self.seen.min(1));
+        }
+        let plain = |result| Some(Answer::of(Miss::Broken, result));
+        match self.spec.clone() {
+            _ if self.answer.is_some() => {}
+            Expectation::Eventually { state, .. } => self.judge_time_limits(state, logs, changes, end),
             Expectation::Event { count, .. } | Expectation::Seen { count, .. } => {
                 let miss = if self.seen < count.at_least { Miss::Unseen } else { Miss::Broken };
-                evaluation(miss, seen_often(*count, self.seen))
+                self.answer = Some(Answer::of(miss, seen_often(count, self.seen)));
             }
-            Expectation::Never { .. } => plain(seen_often(Count::NONE, self.seen)),
-            Expectation::Finding(id) => plain(shown(id, end.findings)),
-            Expectation::LostAcknowledgedWrites(wanted) => plain(counted(wanted.count, self.tally.number)),
-            Expectation::Answered { count, .. } | Expectation::StaleReads { count, .. } => {
-                plain(counted(*count, self.tally.number))
-            }
+            Expectation::Never { .. } => self.answer = plain(seen_often(Count::NONE, self.seen)),
+            Expectation::Finding(id) => self.answer = plain(shown(&id, end.findings)),
             Expectation::Linearizable(wanted) => {
-                let consistency = end.consistency.expect("it is judged where something is expected of it");
-                let (miss, judged) = order::judge(*wanted, consistency);
-                evaluation(miss, judged)
+                self.judge_order(
+                    wanted,
+                    end.consistency.expect("it is judged where something is expected of it"),
+                );
             }
-            Expectation::Availability { at_least, .. } => plain(share(self.tally, *at_least)),
-            Expectation::Now { .. } | Expectation::Owner { .. } | Expectation::Role { .. } => {
-                let judged = instant::judge(&self.spec, end.world, now);
-                plain(judged.unwrap_or_else(|| Err("it was not checked".to_owned())))
-            }
+            spec => match OutageLimit::of(&spec) {
+                Some(limit) => {
+                    let (time_ns, answer) = limit.judge(self.checked_ns, end);
+                    self.tally = Tally::of(time_ns);
+                    self.subjects = if end.has_served { SLOT_COUNT.into() } else { 0 };
+                    self.answer = Some(answer);
+                }
+                None => self.answer = instant::judge(&spec, end.world, end.now_ns).and_then(plain),
+            },
         }
+        self.compare_with_outages(end);
+    }
+
+    /// A master that is cut off, blocked or loading has its slots in its own view, but the report counts them as down.
+    fn compare_with_outages(&mut self, end: &RunEnd<'_>) {
+        let is_meant =
+            matches!(self.spec, Expectation::Now { state: State::SlotsCovered, .. }) && !self.is_drawn;
+        let at_ns = self.checked_ns.unwrap_or(end.now_ns);
+        let mut outages = end.impact.downtimes.iter();
+        if is_meant
+            && matches!(self.answer, Some(Answer::Held(_)))
+            && let Some(outage) =
+                outages.find(|it| it.from_ns < at_ns && (at_ns < it.until_ns || !it.has_ended))
+        {
+            self.answer = Some(Answer::Missed(Miss::Broken, unserved_at(outage, at_ns)));
+        }
+    }
+
+    fn judge_time_limits(&mut self, state: State, logs: &[StateLog], changes: &Changes, end: &RunEnd<'_>) {
+        let scenario = end.world.scenario();
+        let downtimes = &end.impact.downtimes;
+        let logged = logs[self.log.expect("a time limit has the log of its state")].absences();
+        let of_service;
+        let mut absences = logged;
+        if state == State::SlotsCovered && end.impact.why_downtime_is_unknown.is_none() {
+            // Slots that have never been served are not down, but they are not covered either.
+            of_service = absences_of_service(downtimes, if scenario.cluster.formed { &[] } else { logged });
+            absences = &of_service;
+        }
+        let mut changes_ns = changes.at_ns.clone();
+        // Nobody expects an outage to outlast its fault.
+        if state == State::ClusterFail {
+            changes_ns.extend(&changes.fault_ends_ns);
+            changes_ns.sort_unstable();
+        }
+        let notice_ns = FaultTimes::of(scenario).failover_ms() * 1_000_000;
+        let course =
+            Course { state, absences, changes_ns: &changes_ns, downtimes, notice_ns, end_ns: end.now_ns };
+        self.answer = Some(match self.limits.judge(&course) {
+            Timeliness::Unstarted => Answer::Missed(
+                Miss::Unseen,
+                "the event that starts the time limit did not happen in time".to_owned(),
+            ),
+            Timeliness::Undecided => Answer::CutShort("the run ended before its deadline".to_owned()),
+            Timeliness::Met(1) => Answer::Held("in time".to_owned()),
+            Timeliness::Met(times) => Answer::Held(format!("in time, {times} times")),
+            Timeliness::Missed(lateness) => {
+                Answer::Missed(Miss::Late, self.lateness.insert(lateness).seen.clone())
+            }
+        });
+    }
+
+    /// Whether, if it is met, the scenario expects this outage.
+    pub(super) fn expects(&self, outage: &LastingOutage) -> bool {
+        match &self.spec {
+            Expectation::Now { state: State::ClusterFail, .. } => {
+                self.checked_ns.is_none_or(|at_ns| at_ns >= outage.from_ns)
+            }
+            Expectation::Eventually { state: State::ClusterFail, .. } => {
+                self.limits.last_due_ns() >= Some(outage.from_ns)
+            }
+            spec => OutageLimit::of(spec).is_some_and(|limit| {
+                let is_long_enough = |least_ns| {
+                    least_ns > 0 && (limit.is_total || least_ns <= outage.until_ns - outage.from_ns)
+                };
+                (limit.counts_writes || !outage.is_of_writes)
+                    && self.checked_ns.is_none_or(|at_ns| at_ns >= outage.from_ns)
+                    && limit.bounds.at_least.is_some_and(|least| is_long_enough(least.as_nanos()))
+            }),
+        }
+    }
+
+    /// Whether, if it is met, the scenario accepts that a master is not replaced.
+    pub(super) fn accepts_no_failover(&self) -> bool {
+        let forbids_promotion = self.spec.events().is_some_and(|(event, count)| {
+            event.name == rcsim_observe::EventKind::Promoted.name() && count == Count::NONE
+        });
+        forbids_promotion || OutageLimit::of(&self.spec).is_some()
     }
 }
 
 impl RunEnd<'_> {
-    /// The operations that an expectation counts.
-    fn tally_for(&self, spec: &Expectation) -> Tally {
-        match spec {
-            Expectation::LostAcknowledgedWrites(wanted) => Tally::of(lost(*wanted, self.ledger)),
-            Expectation::Answered { client, .. } | Expectation::Availability { client, .. } => {
-                let (number, out_of) = self.answered(client.as_deref());
-                Tally { number, out_of }
+    /// The served and the due requests of one simulated client or of all, as the report counts them.
+    fn requests(&self, client: Option<u32>) -> (u64, u64) {
+        let mut total = Requests::default();
+        for (number, requests) in (0..).zip(&self.impact.requests_by_client).take(self.clients.len()) {
+            if client.is_none_or(|client| client == number) {
+                total += *requests;
             }
-            Expectation::StaleReads { client, .. } => {
-                Tally::of(stale(client.as_deref(), self.clients, self.operations, self.ledger))
-            }
-            _ => Tally::default(),
         }
-    }
-
-    fn answered(&self, client: Option<&str>) -> (u64, u64) {
-        let client = number_of(client, self.clients);
-        answered(client, self.operations, &self.world.client_failures(self.now_ns))
+        (total.served, total.due())
     }
 }

@@ -102,7 +102,7 @@ mod tests {
         );
         let scenario = rcsim_scenario::parse(&text, "x.json", &vocabulary());
         let summary = run(&scenario.unwrap_or_else(|wrong| panic!("{wrong}")), &Options::seeded(1));
-        let held: Vec<Option<bool>> = summary.expectations.iter().map(|result| result.held).collect();
+        let held: Vec<Option<bool>> = summary.expectations.iter().map(|result| result.held()).collect();
         let (whole, check) = held.split_at(expectations.len());
         (whole.to_vec(), check.to_vec())
     }

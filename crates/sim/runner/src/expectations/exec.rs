@@ -4,7 +4,7 @@
 
 use rcsim_observe::program_failure::ProgramFailure;
 use rcsim_observe::summary::ProgramRun;
-use rcsim_observe::{Application, Shortfall};
+use rcsim_observe::{Application, Examined, Shortfall, Subject};
 use rcsim_scenario::{ActionKind, Entry, ProgramSpec};
 use rcsim_world::ProgramFacts;
 
@@ -39,7 +39,7 @@ pub(super) fn judge(end: &RunEnd<'_>, all: &mut ExpectationResults) {
         let runs = runs_of(entry, end);
         let application = end.applications.iter().find(|it| it.name == terminal);
         let mut add = |text: String, result| match result {
-            Ok(seen) => all.add_held(text, seen),
+            Ok(seen) => all.add_program_met(text, seen),
             Err(failure) => add_failure(entry, application, text, failure, all),
         };
         let wrong = runs.iter().filter(|run| has_exited(run)).find_map(|run| wrong_status(run, wanted));
@@ -107,7 +107,7 @@ fn add_failure(
     found.finding.facts.entry = Some(entry.id.clone());
     found.finding.facts.effect = Some(effect);
     found.finding.facts.shortfall = shortfall;
-    all.add_missed(text, seen, miss, found);
+    all.add_missed(text, seen, Examined::one(Subject::Programs), found);
 }
 
 fn wrong_status(run: &ProgramRun, wanted: u8) -> Option<Failure> {

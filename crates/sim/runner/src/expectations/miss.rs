@@ -8,8 +8,7 @@ use rcsim_observe::{Finding, FindingKind, Loss, Shortfall};
 pub(crate) struct MissedExpectation {
     /// The finding for it.
     pub(crate) finding: Finding,
-    /// The minimum verdict of the run.
-    pub(crate) verdict: Verdict,
+    pub(super) miss: Miss,
 }
 
 impl MissedExpectation {
@@ -17,16 +16,17 @@ impl MissedExpectation {
     pub(super) fn new(id: String, at_ns: u64, expected: &str, seen: &str, miss: Miss) -> MissedExpectation {
         let text = format!("expected: {expected}; found: {seen}");
         let finding = Finding::new(id, FindingKind::Expectation, at_ns, text);
-        MissedExpectation { finding, verdict: miss.verdict() }
+        MissedExpectation { finding, miss }
     }
 
     /// The findings for all misses of a run, in the same order, each with its rank.
     pub(crate) fn into_findings(all: Vec<MissedExpectation>) -> Vec<Finding> {
         let count = all.len();
         let mut findings = Vec::new();
-        for (index, MissedExpectation { mut finding, verdict }) in all.into_iter().enumerate() {
+        for (index, MissedExpectation { mut finding, miss }) in all.into_iter().enumerate() {
+            finding.facts.verdict = Some(miss.verdict());
             // A missed deadline is less grave than the other misses.
-            finding.facts.rank = if verdict == Verdict::Liveness { count + index } else { index };
+            finding.facts.rank = if miss == Miss::Late { count + index } else { index };
             findings.push(finding);
         }
         findings
@@ -34,7 +34,7 @@ impl MissedExpectation {
 
     /// Adds what happened instead.
     pub(super) fn describe(&mut self, shortfall: Shortfall) {
-        let is_open = self.verdict < Verdict::Liveness;
+        let is_open = self.miss.verdict() < Verdict::Liveness;
         self.finding.facts.shortfall = Some(Shortfall { is_open, ..shortfall });
     }
 

@@ -3,28 +3,29 @@
 //! | Module | Contents |
 //! |---|---|
 //! | this one | all expectations of a run |
-//! | `evaluation` | one expectation at the end of the run |
+//! | `evaluation` | one expectation, from the measures of the finished run |
+//! | `results` | the results with their evidence, and the findings |
 //! | `of_finding` | finds the expectation that belongs to a finding |
 //! | `time_limit` | `eventually`: a state must be reached within a time limit, and then last |
+//! | `state_log`, `changes` | the periods in which a state held, and the faults and changes after which it need not |
+//! | `outages` | `longest-outage` and `time-down` |
 //! | `instant` | expectations that can be evaluated immediately: states, owners, roles |
-//! | `events` | counts events |
-//! | `counts` | counts operations and lost writes |
+//! | `events`, `counts` | count events, operations and lost writes |
 //! | `miss` | the ways in which an expectation can be missed, and the resulting verdict |
 //! | `unobservable` | finds the expectations and triggers that need something which a server binary does not show |
 //! | `exec` | the exit status and the output of users' programs, and their hangs |
 //! | `audits` | turns the reports of audits into results |
 //! | `drawn` | asks the judge for the causes of failed steps in a drawn plan |
 //! | `cut_short` | finds the misses that more time could have undone |
-//! | `reply` | compares replies with patterns |
-//! | `order` | linearizability of the client history |
-//! | `sentence` | describes expectations in words |
-//! | `shortfall` | says what happened instead |
+//! | `reply`, `order` | patterns of replies; linearizability of the client history |
+//! | `sentence`, `shortfall` | describe an expectation in words, and what happened instead |
 //!
 //! Expectations in `"expect"` refer to the whole run; those of a `check` entry to the moment at which it acts. A
 //! missed expectation is a finding with the id `expect-3`, followed by `-late` for a time limit, `-unseen` for
 //! something that never happened, or `-undecided` if the budget was too small.
 
 mod audits;
+mod changes;
 mod counts;
 mod cut_short;
 mod drawn;
@@ -35,30 +36,38 @@ mod instant;
 mod miss;
 mod of_finding;
 mod order;
+mod outages;
 mod programs;
 mod reply;
+mod results;
 mod sentence;
 mod shortfall;
+mod state_log;
 mod time_limit;
 mod unobservable;
 
+use std::collections::BTreeSet;
+
 use rcsim_check::{BlindSpots, Dependence, OperationLog, WriteLedger, history, stale_reads};
-use rcsim_observe::summary::ExpectationResult;
 use rcsim_observe::{
-    Application, Consistency, ExpectationPosition, FaultLedger, Finding, Record, Shortfall, Unjudged,
+    Application, Consistency, ExpectationPosition, FaultLedger, Finding, Impact, LastingOutage, Record,
+    Shortfall, Subject, Unjudged,
 };
-use rcsim_scenario::{Action, ClientSpec, Edge, EventFilter, Expectation, Scenario, Span};
+use rcsim_scenario::{Action, ClientSpec, Edge, EventFilter, Expectation, Span};
 use rcsim_world::{CommandResult, EntryEdge, World};
 
 use crate::clients::answered;
 use audits::Audits;
-use counts::{counted, lost, number_of, share, stale};
+use changes::Changes;
+use evaluation::{Answer, ClientFacts};
 use events::Sightings;
 use miss::Miss;
 pub(crate) use miss::MissedExpectation;
 pub use of_finding::{entry_of_check, expectation_of_finding};
+pub(crate) use results::ExpectationResults;
 use shortfall::Tally;
-use time_limit::TimeLimit;
+use state_log::StateLog;
+use time_limit::{Lateness, TimeLimits};
 
 /// The id of findings about the reply to a command or the output of a program.
 pub const REPLY_ID: &str = "expect-reply";
@@ -76,31 +85,24 @@ struct TrackedExpectation {
     seen: u64,
     /// The operations that it has counted, if it is about any.
     tally: Tally,
-    bound: TimeLimit,
-    /// The result of an immediate evaluation, at a `check`.
-    judged: Option<Result<String, String>>,
-    /// The way in which that evaluation missed the expectation.
-    miss: Miss,
+    /// The number of writes, nodes or other things that it has examined.
+    subjects: u64,
+    limits: TimeLimits,
+    /// The index of the log of its state, if it has time limits.
+    log: Option<usize>,
+    /// The first time limit that it has missed.
+    lateness: Option<Lateness>,
+    /// Its result. A `check` gives most expectations theirs at once; the others get it at the end of the run.
+    answer: Option<Answer>,
     /// The time of its `check`; `None` if it refers to the whole run.
     checked_ns: Option<u64>,
-    /// Its result at the end of the scenario's period, if the run went on.
-    closed: Option<Evaluation>,
     /// Why lost writes could not be counted when it was evaluated.
     unknown_losses: Option<&'static str>,
+    is_drawn: bool,
     /// The processes that it depends on, if rcsim has drawn it.
     dependence: Option<Dependence>,
     /// Why its miss does not count, as a clause for users.
     known_cause: Option<String>,
-}
-
-/// The last evaluation of an expectation.
-#[derive(Clone, Debug)]
-struct Evaluation {
-    at_ns: u64,
-    /// The way in which the expectation was missed, if `result` is an error.
-    miss: Miss,
-    /// What was seen.
-    result: Result<String, String>,
 }
 
 /// A time in virtual ns, without fractions of milliseconds: entries that wait for something rarely act at round times.
@@ -116,55 +118,70 @@ pub(crate) struct Expectations {
     audits: Audits,
     /// The number of events so far, for `check` entries.
     sightings: Sightings,
-    /// Whether the period of the scenario has ended.
-    is_closed: bool,
-    /// Why the run was stopped before that, as a clause for users.
+    /// One for each state that a time limit is about.
+    logs: Vec<StateLog>,
+    changes: Changes,
+    /// The indexes of the `check` entries that have run.
+    reached_checks: BTreeSet<u32>,
+    /// Why the run was stopped before its end, as a clause for users.
     abort: Option<&'static str>,
 }
 
 impl Expectations {
-    pub(crate) fn new(scenario: &Scenario) -> Expectations {
-        let items = scenario.expect.iter().enumerate();
-        let items = items.map(|(index, spec)| TrackedExpectation::new(spec, None, index));
-        let replies = Vec::new();
-        let audits = Audits::default();
-        let sightings = Sightings::for_checks_of(scenario);
+    /// Those of a world at time 0.
+    pub(crate) fn new(world: &World) -> Expectations {
+        let scenario = world.scenario();
         let mut expectations = Expectations {
-            items: items.collect(),
-            replies,
-            audits,
-            sightings,
-            is_closed: false,
+            items: Vec::new(),
+            replies: Vec::new(),
+            audits: Audits::default(),
+            sightings: Sightings::for_checks_of(scenario),
+            logs: Vec::new(),
+            changes: Changes::default(),
+            reached_checks: BTreeSet::new(),
             abort: None,
         };
-        for item in &mut expectations.items {
+        for (index, spec) in scenario.expect.iter().enumerate() {
+            let mut item = TrackedExpectation::new(spec, None, index);
             // Until there is a fault, "after the last fault" means after the start.
-            item.arm_after_last_fault(0);
+            if let Expectation::Eventually { within, of: None, .. } = spec {
+                item.limits.begin(0, within.as_nanos());
+            }
+            // A state is about the nodes of its own moment.
+            if item.events.is_some() || matches!(spec, Expectation::Eventually { .. }) {
+                item.count_nodes(world, 0);
+            }
+            expectations.add(item, world, 0);
         }
         expectations
     }
 
+    fn add(&mut self, mut item: TrackedExpectation, world: &World, now_ns: u64) {
+        if let Expectation::Eventually { state, node, .. } = &item.spec {
+            let known = self.logs.iter().position(|log| log.is_about(*state, node.as_ref()));
+            item.log = Some(known.unwrap_or_else(|| {
+                self.logs.push(StateLog::new(*state, node.clone(), world, now_ns));
+                self.logs.len() - 1
+            }));
+        }
+        self.items.push(item);
+    }
+
     /// The next deadline, in virtual ns.
     pub(crate) fn next_deadline_ns(&self) -> Option<u64> {
-        if self.is_closed {
-            return None;
-        }
-        self.items.iter().filter_map(|item| item.bound.next_due_ns()).min()
+        self.items.iter().filter_map(|item| item.limits.next_due_ns()).min()
     }
 
     /// Handles a record.
     pub(crate) fn observe(&mut self, record: &Record, world: &World) {
-        if self.is_closed {
-            return;
-        }
         self.sightings.add(record, world);
-        for item in &mut self.items {
-            match &item.events {
-                None => item.bound.observe(record, &item.spec, world),
-                Some(wanted) if item.checked_ns.is_none() && events::is_meant(wanted, record, world) => {
-                    item.seen += 1;
-                }
-                Some(_) => {}
+        self.logs.iter_mut().for_each(|log| log.observe(record, world));
+        for edge in self.changes.observe(record, world) {
+            self.note_edge(&edge, world);
+        }
+        for item in self.items.iter_mut().take_while(|item| item.checked_ns.is_none()) {
+            if item.events.as_ref().is_some_and(|wanted| events::is_meant(wanted, record, world)) {
+                item.seen += 1;
             }
         }
     }
@@ -179,11 +196,13 @@ impl Expectations {
         world: &World,
         now_ns: u64,
     ) {
-        if self.is_closed {
-            return;
-        }
         for edge in edges {
-            self.note_edge(edge, world);
+            if edge.edge == Edge::Begin && world.plan()[edge.entry as usize].checks().is_some() {
+                self.reached_checks.insert(edge.entry);
+            }
+            for edge in self.changes.note_edge(*edge, world) {
+                self.note_edge(&edge, world);
+            }
         }
         for command in commands {
             self.note_reply(command, world, now_ns);
@@ -193,20 +212,22 @@ impl Expectations {
         }
     }
 
+    /// Begins the time limits that count from this edge.
     fn note_edge(&mut self, edge: &EntryEdge, world: &World) {
         let entry = &world.plan()[edge.entry as usize];
-        let is_fault = entry.kind().is_fault();
         for item in &mut self.items {
-            if edge.edge == Edge::Begin {
-                item.bound.released();
-            }
             let Expectation::Eventually { within, of, .. } = &item.spec else { continue };
             match of {
                 Some(anchor) if sentence::is_meant(anchor, entry) && anchor.edge == edge.edge => {
-                    item.bound.arm(edge.at_ns + within.as_nanos());
+                    item.limits.begin(edge.at_ns, within.as_nanos());
                 }
-                None if is_fault && edge.edge == Edge::Begin => item.bound.disarm(),
-                None if is_fault && !world.has_open_fault() => item.arm_after_last_fault(edge.at_ns),
+                // Only the last fault counts. The time limit of a check counts from the check.
+                None if entry.kind().is_fault() && item.checked_ns.is_none() => {
+                    item.limits.clear();
+                    if edge.edge == Edge::End && !self.changes.has_active_fault() {
+                        item.limits.begin(edge.at_ns, within.as_nanos());
+                    }
+                }
                 _ => {}
             }
         }
@@ -234,6 +255,8 @@ impl Expectations {
             ended_ns: now_ns,
             shortfall,
             dependence,
+            subject: Subject::Replies,
+            progress: if command.reply.is_some() { Progress::Finished } else { Progress::Unfinished },
             ..Judged::new(&entry.id, text, command.at_ns, verdict)
         });
     }
@@ -245,186 +268,78 @@ impl Expectations {
         for (index, expectation) in expectations.iter().enumerate() {
             let mut item = TrackedExpectation::new(expectation, Some(&spec.id), index);
             item.checked_ns = Some(now_ns);
-            if spec.origin.is_drawn() {
+            item.is_drawn = spec.origin.is_drawn();
+            if item.is_drawn {
                 item.dependence = drawn::dependence_of_check(expectation, world);
             }
+            item.count_nodes(world, now_ns);
+            if let Expectation::LostAcknowledgedWrites(_)
+            | Expectation::StaleReads { .. }
+            | Expectation::Linearizable(_) = expectation
+            {
+                clients.ledger.count(&world.at(now_ns));
+            }
             let operations = clients.operations;
-            let answered = |client: &Option<String>| {
-                let client = number_of(client.as_deref(), &world.scenario().clients);
-                answered(client, operations, &world.client_failures(now_ns))
-            };
+            let ledger = &*clients.ledger;
+            let requests = |client| answered(client, operations, &world.client_failures(now_ns));
+            item.count_operations(&ClientFacts { world, operations, ledger, requests: &requests });
             match expectation {
-                Expectation::LostAcknowledgedWrites(wanted) => {
-                    clients.ledger.count(&world.at(now_ns));
-                    item.tally = Tally::of(lost(*wanted, clients.ledger));
-                    item.judged = Some(counted(wanted.count, item.tally.number));
-                    item.unknown_losses = unobservable::obstacle_to_losses(expectation, clients.ledger);
-                }
-                Expectation::Eventually { within, .. } => item.bound.arm(now_ns + within.as_nanos()),
+                Expectation::Eventually { within, .. } => item.limits.begin(now_ns, within.as_nanos()),
                 Expectation::Event { .. } | Expectation::Never { .. } | Expectation::Seen { .. } => {
                     item.seen = item.events.as_ref().map_or(0, |wanted| self.sightings.count(wanted, world));
                 }
-                Expectation::Answered { client, count } => {
-                    item.tally = Tally::of(answered(client).0);
-                    item.judged = Some(counted(*count, item.tally.number));
-                }
-                Expectation::Availability { client, at_least } => {
-                    let (number, out_of) = answered(client);
-                    item.tally = Tally { number, out_of };
-                    item.judged = Some(share(item.tally, *at_least));
-                }
-                Expectation::StaleReads { client, count } => {
-                    clients.ledger.count(&world.at(now_ns));
-                    let stale =
-                        stale(client.as_deref(), &world.scenario().clients, operations, clients.ledger);
-                    item.tally = Tally::of(stale);
-                    item.judged = Some(counted(*count, stale));
-                }
                 Expectation::Linearizable(wanted) => {
-                    clients.ledger.count(&world.at(now_ns));
                     let open = world.unfinished_operations(now_ns);
-                    let evictions = clients.ledger.evictions();
-                    let stale = stale_reads(operations, &clients.ledger.losses(), evictions);
+                    let evictions = ledger.evictions();
+                    let stale = stale_reads(operations, &ledger.losses(), evictions);
                     let consistency =
                         history::judge(operations, &open, &stale, evictions, history::MAX_STEPS_PER_KEY);
-                    let (miss, judged) = order::judge(*wanted, &consistency);
-                    (item.miss, item.judged) = (miss, Some(judged));
+                    item.judge_order(*wanted, &consistency);
                 }
-                other => item.judged = instant::judge(other, world, now_ns),
+                other => {
+                    if let Some(result) = instant::judge(other, world, now_ns) {
+                        item.answer = Some(Answer::of(Miss::Broken, result));
+                    }
+                }
             }
-            self.items.push(item);
+            self.add(item, world, now_ns);
         }
     }
 
-    /// Evaluates the expectations whose deadline has passed.
+    /// Looks at the states whose deadline has passed.
     pub(crate) fn tick(&mut self, world: &World, now_ns: u64) {
         for item in &mut self.items {
-            item.bound.tick(&item.spec, world, now_ns);
+            if let Some(log) = item.log.map(|index| &mut self.logs[index])
+                && item.limits.next_due_ns().is_some_and(|due_ns| due_ns <= now_ns)
+            {
+                log.look(world, now_ns);
+                item.limits.pass(now_ns, log.why_absent());
+                item.count_nodes(world, now_ns);
+            }
         }
     }
 
     /// Notes that the run is stopped now.
     pub(crate) fn note_abort(&mut self, cause: &'static str) {
-        self.abort = if self.is_closed { None } else { Some(cause) };
+        self.abort = Some(cause);
     }
 
-    /// Evaluates the expectations at the end of the scenario's period; nothing later changes their results. Only an
-    /// expected finding may still come.
-    pub(crate) fn close(&mut self, end: &RunEnd<'_>) {
-        for item in self.items.iter_mut().filter(|item| !matches!(item.spec, Expectation::Finding(_))) {
-            item.closed = Some(item.close(end));
+    /// Gives every expectation its answer, at the end of the run.
+    pub(crate) fn evaluate(&mut self, end: &RunEnd<'_>) {
+        self.logs.iter_mut().for_each(|log| log.look(end.world, end.now_ns));
+        for item in &mut self.items {
+            item.evaluate(&self.logs, &self.changes, end);
         }
         self.replies.extend(programs::judge(end.world, end.now_ns));
-        self.is_closed = true;
-    }
-
-    /// Evaluates the remaining expectations, and returns all results.
-    pub(crate) fn finish(self, end: &RunEnd<'_>) -> ExpectationResults {
-        let mut all = ExpectationResults::default();
-        // Without that entry the run was not the one that the scenario describes, so no miss counts.
-        let derailed = unobservable::stalled_entry(end).map(|(id, reason)| {
-            let derailed = format!("{id} never started, because {reason}");
-            all.add_stalled(&id, reason, end.faults, &|id| {
-                end.world.plan().entry(id).is_some_and(|it| it.origin.is_drawn())
-            });
-            derailed
-        });
-        let excuse = |is_open: bool| {
-            let abort = if is_open { self.abort } else { None };
-            derailed.clone().or(abort.map(str::to_owned))
-        };
-        for mut item in self.items {
-            let Evaluation { at_ns, miss, result } = item.closed.clone().unwrap_or_else(|| item.close(end));
-            let obstacle = unobservable::obstacle_to_expectation(&item.spec, item.seen, end);
-            let obstacle = obstacle.or(item.unknown_losses.map(str::to_owned));
-            let text = item.sentence();
-            let is_open = self.abort.is_some()
-                && item.checked_ns.is_none()
-                && cut_short::may_still_hold(&item.spec, miss, item.tally.number);
-            match (result, obstacle, excuse(is_open), item.known_cause.clone()) {
-                (_, Some(reason), ..) => all.add_unjudged(&item.label, text, reason),
-                (Ok(seen), None, ..) => all.add_held(text, seen),
-                (Err(_), None, Some(reason), _) => all.add_unjudged(&item.label, text, reason),
-                (Err(_), None, None, Some(cause)) => all.add_spoilt(&item.label, text, cause),
-                (Err(seen), None, None, None) => {
-                    let id = format!("{}{}", item.label, miss.suffix());
-                    let mut found = MissedExpectation::new(id, at_ns, &text, &seen, miss);
-                    if let Some(loss) = item.first_loss(end) {
-                        found.trace_to(&loss);
-                    }
-                    found.describe(shortfall::of(&item, &seen));
-                    found.finding.facts.expectation = Some(item.position);
-                    all.add_missed(text, seen, miss, found);
-                }
-            }
-        }
-        exec::judge(end, &mut all);
-        self.audits.finish(end.world, end.now_ns, &excuse, &mut all);
-        for Judged { entry, text, at_ns, ended_ns, verdict, known_cause, shortfall, .. } in self.replies {
-            match (verdict, excuse(ended_ns == end.now_ns), known_cause) {
-                (Ok(seen), ..) => all.add_held(text, seen),
-                (Err(_), Some(reason), _) => all.add_unjudged(REPLY_ID, text, reason),
-                (Err(_), None, Some(cause)) => all.add_spoilt(REPLY_ID, text, cause),
-                (Err(seen), None, None) => {
-                    let mut found =
-                        MissedExpectation::new(REPLY_ID.to_owned(), at_ns, &text, &seen, Miss::Broken);
-                    found.finding.facts.entry = Some(entry);
-                    found.finding.facts.shortfall = shortfall;
-                    all.add_missed(text, seen, Miss::Broken, found);
-                }
-            }
-        }
-        all
     }
 }
 
-/// The results of all expectations of a run.
-#[derive(Default)]
-pub(crate) struct ExpectationResults {
-    /// One entry for each expectation.
-    pub(crate) results: Vec<ExpectationResult>,
-    pub(crate) missed: Vec<MissedExpectation>,
-    pub(crate) unjudged: Vec<Unjudged>,
-    /// Whether one of `unjudged` keeps the run from passing.
-    pub(crate) is_inconclusive: bool,
-}
-
-impl ExpectationResults {
-    fn add_held(&mut self, text: String, seen: String) {
-        self.results.push(ExpectationResult { text, held: Some(true), seen });
-    }
-
-    fn add_missed(&mut self, text: String, seen: String, miss: Miss, missed: MissedExpectation) {
-        let is_open = matches!(miss, Miss::Unseen | Miss::Undecided);
-        self.results.push(ExpectationResult { text, held: (!is_open).then_some(false), seen });
-        self.missed.push(missed);
-    }
-
-    fn add_unjudged(&mut self, id: &str, text: String, reason: String) {
-        self.is_inconclusive = true;
-        self.add_spoilt(id, text, reason);
-    }
-
-    /// Reports an entry whose trigger may have come unseen. A drawn plan is complete without it, because many of its
-    /// triggers never fire. But if no drawn entry has started, as may happen after shrinking, the plan was not tried.
-    fn add_stalled(
-        &mut self,
-        id: &str,
-        reason: String,
-        faults: &[FaultLedger],
-        is_drawn: &dyn Fn(&str) -> bool,
-    ) {
-        let is_tried = faults.iter().any(|it| is_drawn(&it.id) && !it.executions.is_empty());
-        self.is_inconclusive |= !(is_drawn(id) && is_tried);
-        self.add_spoilt(id, format!("the trigger of {id} fires"), reason);
-    }
-
-    /// Like an invariant that was not judged, it is reported and does not change the verdict.
-    fn add_spoilt(&mut self, id: &str, text: String, reason: String) {
-        let seen = format!("not checked: {reason}");
-        self.unjudged.push(Unjudged::new(id, &text, reason));
-        self.results.push(ExpectationResult { text, held: None, seen });
-    }
+/// How far a command or a program has come.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Progress {
+    Unstarted,
+    Unfinished,
+    Finished,
 }
 
 /// The result for an expectation of a timeline entry about its own command or program.
@@ -436,6 +351,8 @@ struct Judged {
     at_ns: u64,
     /// When the result was known. The `at_ns` of a command is the time at which it was sent.
     ended_ns: u64,
+    subject: Subject,
+    progress: Progress,
     verdict: Result<String, String>,
     /// What happened instead, if it was missed.
     shortfall: Option<Shortfall>,
@@ -452,6 +369,8 @@ impl Judged {
             text,
             at_ns,
             ended_ns: at_ns,
+            subject: Subject::Programs,
+            progress: Progress::Finished,
             verdict,
             shortfall: None,
             dependence: None,
@@ -481,4 +400,11 @@ pub(crate) struct RunEnd<'a> {
     pub(crate) applications: &'a [Application],
     pub(crate) blind_spots: &'a BlindSpots,
     pub(crate) unjudged_invariants: &'a [Unjudged],
+    /// The outages and requests that the report shows.
+    pub(crate) impact: &'a Impact,
+    pub(crate) lasting_outage: Option<&'a LastingOutage>,
+    /// Whether any slot was ever served.
+    pub(crate) has_served: bool,
+    /// Whether the user has set the time of the end, so that the run has not waited for commands and programs.
+    pub(crate) has_fixed_end: bool,
 }

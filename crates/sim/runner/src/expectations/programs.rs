@@ -5,9 +5,9 @@ use rcsim_observe::summary::ProgramRun;
 use rcsim_scenario::{ActionKind, ProgramSpec};
 use rcsim_world::World;
 
-use super::Judged;
 use super::drawn::dependence_of_program;
 use super::shortfall::plain;
+use super::{Judged, Progress};
 
 /// Number of lines that are quoted if the expected text is missing.
 const LINES_QUOTED: usize = 5;
@@ -25,6 +25,7 @@ pub(super) fn judge(world: &World, now_ns: u64) -> Vec<Judged> {
                 plain(format!("{} never began", entry.id), "the scenario expects it to run".to_owned());
             judged.push(Judged {
                 shortfall: Some(shortfall),
+                progress: Progress::Unstarted,
                 ..Judged::new(
                     &entry.id,
                     format!("{} runs", entry.id),
@@ -40,6 +41,7 @@ pub(super) fn judge(world: &World, now_ns: u64) -> Vec<Judged> {
                 let is_drawn = entry.origin.is_drawn();
                 judged.push(Judged {
                     shortfall: verdict.is_err().then_some(shortfall),
+                    progress: if run.ended.is_some() { Progress::Finished } else { Progress::Unfinished },
                     dependence: is_drawn
                         .then(|| dependence_of_program(&output, world.nodes_dialed_by(index))),
                     ..Judged::new(&entry.id, text, at_ns, verdict)

@@ -5,6 +5,8 @@ use rcsim_scenario::{
     SlotRange, State, Target,
 };
 
+use super::outages::OutageLimit;
+
 /// The expectation as a sentence.
 pub(super) fn of(spec: &Expectation) -> String {
     match spec {
@@ -36,6 +38,10 @@ pub(super) fn of(spec: &Expectation) -> String {
         Expectation::Availability { client, at_least } => {
             let client = whose(client.as_deref());
             format!("at least {at_least} of the operations of {client} are answered")
+        }
+        Expectation::LongestOutage { .. } | Expectation::TimeDown { .. } => {
+            let limit = OutageLimit::of(spec).expect("it is about outages");
+            format!("{} is {}", limit.subject(), limit.range())
         }
         Expectation::Owner { slots, is } => format!("{is} owns {} in every view", ranges(slots)),
         Expectation::Role { node, is, of } => {

@@ -4,14 +4,15 @@ use rcsim_observe::Shortfall;
 use rcsim_protocol::phrases::{agreeing, counted_with_commas, length, rounded, with_commas};
 use rcsim_scenario::{Anchor, Count, Edge, Expectation, FaultRef, LostWrites, Ratio, Span, State, Target};
 
-use super::time_limit::Delay;
+use super::outages::OutageLimit;
+use super::time_limit::{Delay, Lateness};
 use super::{TrackedExpectation, sentence};
 
-/// The number that an expectation about operations has counted.
+/// The number that an expectation about operations has counted, or the time of one about outages, in ns.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Tally {
     pub(super) number: u64,
-    /// For a share, the number of all operations.
+    /// The number of all operations that could have counted.
     pub(super) out_of: u64,
 }
 
@@ -30,7 +31,7 @@ pub(super) fn plain(happened: String, expected: String) -> Shortfall {
 pub(super) fn of(item: &TrackedExpectation, seen: &str) -> Shortfall {
     let mut shortfall = of_any_time(item, seen);
     if let Some(at_ns) = item.checked_ns
-        && item.bound.delay().is_none()
+        && item.lateness.is_none()
     {
         shortfall.happened = format!("at {}, {}", rounded(at_ns), shortfall.happened);
     }
@@ -54,13 +55,16 @@ fn of_any_time(item: &TrackedExpectation, seen: &str) -> Shortfall {
         };
         return of_count(happened, count, item.seen);
     }
+    if let Some(limit) = OutageLimit::of(spec) {
+        return of_outages(limit, number, seen);
+    }
     let expects = format!("the scenario expects that {}", sentence::of(spec));
     match spec {
         Expectation::Eventually { state, node, within, of } => {
             let limit = Limit { state: *state, node: node.as_ref(), within: *within, anchor: of.as_ref() };
-            match item.bound.delay() {
-                Some((deadline_ns, delay)) => limit.shortfall(deadline_ns, delay, item.checked_ns, expects),
-                None => plain("the run ended before the time limit had begun or passed".to_owned(), expects),
+            match &item.lateness {
+                Some(lateness) => limit.shortfall(lateness, item.checked_ns, expects),
+                None => plain("the run ended before the time limit had begun".to_owned(), expects),
             }
         }
         Expectation::Answered { client, count } => {
@@ -79,6 +83,22 @@ fn of_any_time(item: &TrackedExpectation, seen: &str) -> Shortfall {
             plain(format!("at the end, {seen}"), expects)
         }
         _ => plain(seen.to_owned(), expects),
+    }
+}
+
+fn of_outages(limit: OutageLimit, time_ns: u64, seen: &str) -> Shortfall {
+    match limit.bounds.at_most.filter(|most| time_ns > most.as_nanos()) {
+        Some(most) => {
+            // A narrow miss needs more digits, or it would read like the limit itself.
+            let is_narrow = rounded(time_ns) == rounded(most.as_nanos());
+            let time = if is_narrow { length(time_ns) } else { seen.to_owned() };
+            let happened = format!("{} was {time}", limit.subject());
+            Shortfall { size: time_ns, ..plain(happened, format!("the scenario allows {most}")) }
+        }
+        None => plain(
+            format!("{} was {seen}", limit.subject()),
+            format!("the scenario expects {}", limit.range()),
+        ),
     }
 }
 
@@ -116,9 +136,6 @@ fn of_client(client: Option<&str>) -> String {
 
 fn availability(tally: Tally, client: Option<&str>, at_least: Ratio) -> Shortfall {
     let expected = format!("the scenario expects at least {}", percent(at_least));
-    if tally.out_of == 0 {
-        return plain(format!("no operation{} was due", of_client(client)), expected);
-    }
     let millionths = (u128::from(tally.number) * 1_000_000 / u128::from(tally.out_of)) as u64;
     // The share is rounded down, so that it never seems to reach the expected one.
     let tenths = millionths / 1000;
@@ -153,15 +170,9 @@ struct Limit<'a> {
 }
 
 impl Limit<'_> {
-    fn shortfall(
-        &self,
-        deadline_ns: u64,
-        delay: &Delay,
-        checked_ns: Option<u64>,
-        expects: String,
-    ) -> Shortfall {
+    fn shortfall(&self, lateness: &Lateness, checked_ns: Option<u64>, expects: String) -> Shortfall {
+        let Lateness { start_ns, ref delay, .. } = *lateness;
         let within_ns = self.within.as_nanos();
-        let start_ns = deadline_ns.saturating_sub(within_ns);
         let start = match checked_ns {
             Some(at_ns) if at_ns == start_ns => format!("the check at {}", rounded(at_ns)),
             _ => self.start(start_ns),

@@ -1,27 +1,62 @@
-//! `eventually`: a state must be reached within a time limit, and then last until the next timeline entry acts.
+//! `eventually`: a state must be reached within a time limit, and then last until the next fault or change.
+//!
+//! During the run only the deadlines are noted. They are judged afterwards, by the periods in which the state was absent.
 
-use rcsim_observe::{Event, Record, WorldView};
-use rcsim_scenario::{Expectation, State};
-use rcsim_world::{World, holds};
+use rcsim_observe::impact::Downtime;
+use rcsim_scenario::State;
 
-use crate::expectations::instant;
+use super::state_log::{Absence, OPEN};
 
-/// In a larger cluster it costs too much to check a state after each event, so nobody learns how late it came.
-const MOST_NODES_FOLLOWED: u32 = 100;
-
-/// The time limit of an expectation. It starts again each time its reference event happens.
+/// The time limits of an expectation. One begins each time that its reference event happens.
 #[derive(Clone, Debug, Default)]
-pub(super) struct TimeLimit {
-    due_ns: Vec<u64>,
-    /// The state was reached in time and must last.
-    kept: bool,
-    met: u32,
-    failed: Option<(u64, String)>,
-    /// The last deadline that was met, or the first that was missed, in ns.
-    deadline_ns: u64,
-    /// At that deadline the nodes reported the cluster as up, although some slots were not served.
-    is_outage_unnoticed: bool,
-    delay: Option<Delay>,
+pub(super) struct TimeLimits {
+    all: Vec<TimeLimit>,
+    /// The number of those whose deadline has passed.
+    passed: usize,
+}
+
+/// Times are in ns.
+#[derive(Clone, Debug)]
+struct TimeLimit {
+    start_ns: u64,
+    due_ns: u64,
+    /// Why the state did not hold at the deadline, if the nodes showed that then.
+    why_absent: Option<String>,
+}
+
+/// The history of a state in a finished run. All lists are in order of time, in ns.
+pub(super) struct Course<'a> {
+    pub(super) state: State,
+    pub(super) absences: &'a [Absence],
+    /// The faults and changes after which the state no longer has to last.
+    pub(super) changes_ns: &'a [u64],
+    pub(super) downtimes: &'a [Downtime],
+    /// The time within which nodes notice that a master is gone.
+    pub(super) notice_ns: u64,
+    pub(super) end_ns: u64,
+}
+
+/// The result of all time limits of an expectation.
+#[derive(Clone, Debug)]
+pub(super) enum Timeliness {
+    /// No time limit has begun.
+    Unstarted,
+    /// None was missed, but the run ended before a deadline.
+    Undecided,
+    /// This many were met.
+    Met(usize),
+    /// This is the first that was missed.
+    Missed(Lateness),
+}
+
+/// A missed time limit. Times are in ns.
+#[derive(Clone, Debug)]
+pub(super) struct Lateness {
+    pub(super) start_ns: u64,
+    /// When the miss was certain.
+    pub(super) at_ns: u64,
+    pub(super) seen: String,
+    pub(super) delay: Delay,
 }
 
 /// What became of a state that missed its time limit. Times are in ns.
@@ -35,153 +70,113 @@ pub(super) enum Delay {
     Relapsed { at_ns: u64, why: String },
 }
 
-impl TimeLimit {
-    /// Starts the time limit: the state must be reached by `due_ns`.
-    pub(super) fn arm(&mut self, due_ns: u64) {
-        self.due_ns.push(due_ns);
+impl TimeLimits {
+    pub(super) fn begin(&mut self, start_ns: u64, within_ns: u64) {
+        self.all.push(TimeLimit { start_ns, due_ns: start_ns.saturating_add(within_ns), why_absent: None });
     }
 
-    /// Cancels the time limit, because its reference event no longer counts.
-    pub(super) fn disarm(&mut self) {
-        self.due_ns.clear();
+    /// Forgets all time limits, because their reference events no longer count.
+    pub(super) fn clear(&mut self) {
+        *self = TimeLimits::default();
     }
 
-    /// A timeline entry acts, so the state no longer has to last.
-    pub(super) fn released(&mut self) {
-        self.kept = false;
-    }
-
-    /// The next deadline.
     pub(super) fn next_due_ns(&self) -> Option<u64> {
-        self.due_ns.iter().copied().min()
+        self.all.get(self.passed).map(|limit| limit.due_ns)
     }
 
-    /// Evaluates the expectation at its deadline.
-    pub(super) fn tick(&mut self, spec: &Expectation, world: &World, now_ns: u64) {
-        let due = self.due_ns.len();
-        self.due_ns.retain(|due_ns| *due_ns > now_ns);
-        if self.due_ns.len() == due {
-            return;
+    pub(super) fn last_due_ns(&self) -> Option<u64> {
+        self.all.last().map(|limit| limit.due_ns)
+    }
+
+    /// Notes what the nodes show at the deadlines that are due.
+    pub(super) fn pass(&mut self, now_ns: u64, why_absent: Option<&str>) {
+        while let Some(limit) = self.all.get_mut(self.passed).filter(|limit| limit.due_ns <= now_ns) {
+            limit.why_absent = why_absent.map(str::to_owned);
+            self.passed += 1;
         }
-        let state = instant::state(spec, world, now_ns);
-        if self.failed.is_none() {
-            self.deadline_ns = now_ns;
-            self.is_outage_unnoticed =
-                matches!(spec, Expectation::Eventually { state: State::ClusterOk, .. })
-                    && holds(State::SlotsCovered, None, &world.at(now_ns)).is_err();
-        }
-        match state {
-            Ok(()) => {
-                self.met += 1;
-                self.kept = true;
+    }
+
+    pub(super) fn judge(&self, course: &Course<'_>) -> Timeliness {
+        let mut result =
+            if self.all.is_empty() { Timeliness::Unstarted } else { Timeliness::Met(self.all.len()) };
+        for limit in &self.all {
+            let released_ns = course.release_ns(limit);
+            if released_ns.is_none() && limit.due_ns > course.end_ns {
+                result = Timeliness::Undecided;
+                continue;
             }
-            Err(why) => self.fail(now_ns, why.clone(), Delay::Open { checked_ns: now_ns, why }),
+            let overdue = course.absences_after(limit.due_ns);
+            if overdue.first().is_some_and(|it| it.from_ns < released_ns.unwrap_or(OPEN)) {
+                return Timeliness::Missed(course.lateness(limit, overdue));
+            }
         }
+        result
+    }
+}
+
+impl Course<'_> {
+    /// The change after which the state no longer has to last; `None` if it must last to the end of the run.
+    ///
+    /// Before the deadline that is only a change which finds the state regained. A state that has not been lost yet may
+    /// hold only because nobody has noticed the fault.
+    fn release_ns(&self, limit: &TimeLimit) -> Option<u64> {
+        let first_loss_ns = self.absences_after(limit.start_ns).first().map_or(OPEN, |it| it.from_ns);
+        let later = &self.changes_ns[self.changes_ns.partition_point(|at_ns| *at_ns <= limit.start_ns)..];
+        later.iter().copied().find(|&at_ns| {
+            let is_regained = first_loss_ns < at_ns && self.holds_before(at_ns);
+            (at_ns >= limit.due_ns || is_regained) && !self.is_outage_unnoticed(at_ns)
+        })
     }
 
-    /// Checks whether a record ended a state that must last, or brought one that is overdue.
-    pub(super) fn observe(&mut self, record: &Record, spec: &Expectation, world: &World) {
-        let at_ns = record.at_ns;
-        if self.is_followed(world) && may_begin_a_state(&record.event) {
-            self.follow(spec, world, at_ns);
-        }
-        if !self.kept || !may_end_a_state(&record.event) {
-            return;
-        }
-        let Err(why) = instant::state(spec, world, at_ns) else { return };
-        self.kept = false;
-        if self.is_outage_unnoticed {
+    /// The absences that end after this time.
+    fn absences_after(&self, at_ns: u64) -> &[Absence] {
+        &self.absences[self.absences.partition_point(|it| it.until_ns <= at_ns)..]
+    }
+
+    fn holds_before(&self, at_ns: u64) -> bool {
+        self.absences_after(at_ns.saturating_sub(1)).first().is_none_or(|it| it.from_ns >= at_ns)
+    }
+
+    /// The outage that began before this time, and lasts beyond it.
+    fn outage_at(&self, at_ns: u64) -> Option<&Downtime> {
+        let next = self.downtimes.partition_point(|it| it.has_ended && it.until_ns <= at_ns);
+        self.downtimes.get(next).filter(|it| it.from_ns < at_ns)
+    }
+
+    /// Whether the nodes report the cluster as up, although slots have just gone down.
+    fn is_outage_unnoticed(&self, at_ns: u64) -> bool {
+        self.state == State::ClusterOk
+            && self.holds_before(at_ns)
+            && self.outage_at(at_ns).is_some_and(|outage| at_ns - outage.from_ns <= self.notice_ns)
+    }
+
+    /// `overdue` are the absences that end after the deadline.
+    fn lateness(&self, limit: &TimeLimit, overdue: &[Absence]) -> Lateness {
+        let Absence { from_ns, first_why: why, .. } = overdue[0].clone();
+        let (at_ns, seen, delay) = if from_ns <= limit.due_ns {
+            let seen = limit.why_absent.clone().unwrap_or(why);
+            (limit.due_ns, seen.clone(), self.delay(overdue, limit.due_ns, seen))
+        } else if self.is_outage_unnoticed(limit.due_ns) {
             let seen =
                 format!("slots were still down at the deadline, and the nodes noticed that later: {why}");
-            self.fail(at_ns, seen, Delay::Open { checked_ns: at_ns, why });
+            (from_ns, seen, self.delay(overdue, from_ns, why))
         } else {
-            self.fail(
-                at_ns,
-                format!("it was reached, but did not last: {why}"),
-                Delay::Relapsed { at_ns, why },
-            );
-        }
+            let seen = format!("it was reached, but did not last: {why}");
+            (from_ns, seen, Delay::Relapsed { at_ns: from_ns, why })
+        };
+        Lateness { start_ns: limit.start_ns, at_ns, seen, delay }
     }
 
-    /// Looks at an overdue state for the last time.
-    pub(super) fn close(&mut self, spec: &Expectation, world: &World, now_ns: u64) {
-        if self.is_followed(world)
-            && let Err(why) = instant::state(spec, world, now_ns)
-        {
-            self.delay = Some(Delay::Open { checked_ns: now_ns, why });
-        }
-    }
-
-    /// The first deadline that was missed, in ns, and what became of its state.
-    pub(super) fn delay(&self) -> Option<(u64, &Delay)> {
-        Some((self.deadline_ns, self.delay.as_ref()?))
-    }
-
-    /// Only the first failure counts.
-    fn fail(&mut self, at_ns: u64, seen: String, delay: Delay) {
-        if self.failed.is_none() {
-            self.failed = Some((at_ns, seen));
-            self.delay = Some(delay);
-        }
-    }
-
-    fn is_followed(&self, world: &World) -> bool {
-        matches!(self.delay, Some(Delay::Open { .. })) && world.at(0).place_count() <= MOST_NODES_FOLLOWED
-    }
-
-    fn follow(&mut self, spec: &Expectation, world: &World, at_ns: u64) {
+    /// What became of a state that was absent at `checked_ns`, for the reason `why`.
+    fn delay(&self, overdue: &[Absence], checked_ns: u64, why: String) -> Delay {
         // The few nodes that run in a broken cluster agree with each other for a moment, which is no recovery.
-        let wants_outage = matches!(spec, Expectation::Eventually { state: State::ClusterFail, .. });
-        let is_meaningful = || wants_outage || holds(State::SlotsCovered, None, &world.at(at_ns)).is_ok();
-        if instant::state(spec, world, at_ns).is_ok() && is_meaningful() {
-            self.delay = Some(Delay::Reached { at_ns });
+        let is_recovery = |at_ns| self.state == State::ClusterFail || self.outage_at(at_ns).is_none();
+        match overdue.iter().find(|it| it.until_ns == OPEN || is_recovery(it.until_ns)) {
+            Some(it) if it.until_ns == OPEN => {
+                Delay::Open { checked_ns: self.end_ns, why: it.last_why.clone() }
+            }
+            Some(it) if it.has_exact_end => Delay::Reached { at_ns: it.until_ns },
+            _ => Delay::Open { checked_ns, why },
         }
     }
-
-    /// The result; `None` if it was never evaluated.
-    pub(super) fn outcome(&self) -> Option<Result<String, (u64, String)>> {
-        match (&self.failed, self.met) {
-            (Some(failed), _) => Some(Err(failed.clone())),
-            (None, 0) => None,
-            (None, 1) => Some(Ok("in time".to_owned())),
-            (None, times) => Some(Ok(format!("in time, {times} times"))),
-        }
-    }
-}
-
-fn may_begin_a_state(event: &Event) -> bool {
-    may_end_a_state(event)
-        || matches!(
-            event,
-            Event::PfailCleared { .. }
-                | Event::FailCleared { .. }
-                | Event::HandshakeCompleted { .. }
-                | Event::ReplicationUp { .. }
-                | Event::DataLoaded { .. }
-                | Event::Started { .. }
-                | Event::Resumed
-                | Event::Paused
-                | Event::Crashed
-                | Event::PoweredOff
-                | Event::Exited { .. }
-        )
-}
-
-fn may_end_a_state(event: &Event) -> bool {
-    matches!(
-        event,
-        Event::StateFail { .. }
-            | Event::StateOk
-            | Event::Pfail { .. }
-            | Event::Fail { .. }
-            | Event::FailReceived { .. }
-            | Event::SlotsMoved { .. }
-            | Event::RoleSeen { .. }
-            | Event::Promoted { .. }
-            | Event::Reconfigured { .. }
-            | Event::ReplicationDown { .. }
-            | Event::NodeAdded { .. }
-            | Event::NodeRemoved { .. }
-            | Event::ConfigEpochChanged { .. }
-    )
 }

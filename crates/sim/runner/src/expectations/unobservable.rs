@@ -33,6 +33,9 @@ pub(super) fn obstacle_to_expectation(spec: &Expectation, seen: u64, end: &RunEn
         Expectation::Eventually { state, node, .. } | Expectation::Now { state, node } => {
             fact(fact_behind(*state), node.as_ref())
         }
+        Expectation::LongestOutage { .. } | Expectation::TimeDown { .. } => {
+            end.impact.why_downtime_is_unknown.clone()
+        }
         Expectation::Owner { .. } => fact(Fact::NodeTable, None),
         Expectation::Role { node, .. } => fact(Fact::NodeTable, Some(node)),
         Expectation::StaleReads { .. } => end.obstacle(WriteLedger::NEEDS, None),
@@ -49,7 +52,7 @@ pub(super) fn obstacle_to_expectation(spec: &Expectation, seen: u64, end: &RunEn
 /// Why the ledger's last count cannot decide an expectation about lost writes.
 pub(super) fn obstacle_to_losses(spec: &Expectation, ledger: &WriteLedger) -> Option<&'static str> {
     let wanted = spec.lost_writes()?;
-    if is_settled_by(super::lost(wanted, ledger), wanted.count) {
+    if is_settled_by(super::counts::lost(wanted, ledger), wanted.count) {
         return None;
     }
     if let Some(reason) = ledger.why_application_losses_are_unknown() {

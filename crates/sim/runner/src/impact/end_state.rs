@@ -38,6 +38,10 @@ pub(super) fn failing_clients(
     shards: &[SlotSet],
     Range { start: recovered_ns, end: end_ns }: Range<u64>,
 ) -> Vec<FailingClient> {
+    // The outage in which the clients stopped has ended since.
+    if recovered_ns >= end_ns {
+        return Vec::new();
+    }
     let mut latest_failures: BTreeMap<u32, &ClientFailure> = BTreeMap::new();
     for failure in failures.iter().filter(|failure| failure.last_ns + RECENT_NS >= end_ns) {
         let latest = latest_failures.entry(failure.client).or_insert(failure);

@@ -10,7 +10,7 @@ const CLIENT: &str = r#"{ "name": "app", "rate": "20/s", "concurrency": 100 }"#;
 /// A run of 12 s with a node timeout of 2 s.
 fn impact(clients: &str, timeline: &str) -> Impact {
     let text = format!(
-        r#"{{ "name": "x", "until": "12s",
+        r#"{{ "name": "x", "until": "12s", "end": "until",
               "cluster": {{ "settings": {{ "cluster-node-timeout": "2s", "enable-debug-command": "yes" }} }},
               "clients": [{clients}], "timeline": [{timeline}] }}"#
     );

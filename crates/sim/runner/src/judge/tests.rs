@@ -9,7 +9,7 @@ use crate::options::Options;
 fn run(cluster: &str, timeline: &str, until: &str) -> Summary {
     let clients = r#"[{ "name": "c1", "prefix": "basket", "group": 100000, "keys": 100000, "rate": "50/s", "reads": "0/1" }]"#;
     let text = format!(
-        r#"{{ "name": "x", "cluster": {cluster}, "clients": {clients}, "timeline": [{timeline}], "until": "{until}" }}"#
+        r#"{{ "name": "x", "cluster": {cluster}, "clients": {clients}, "timeline": [{timeline}], "until": "{until}", "end": "until" }}"#
     );
     let scenario = rcsim_scenario::parse(&text, "x.json", &crate::vocabulary());
     let scenario = scenario.unwrap_or_else(|diagnostics| panic!("{diagnostics}"));
@@ -76,7 +76,7 @@ fn what_a_dead_master_has_in_its_log_is_unreachable_and_not_lost() {
     );
     let [outage] = kept.ending.outages.as_slice() else { panic!("one outage: {:?}", kept.ending) };
     assert_eq!((outage.slots.len(), outage.since_ns), (5461, Some(10_000_000_000)));
-    assert_eq!(kept.verdict, Verdict::Passed);
+    assert_eq!((kept.verdict, kept.findings.len()), (Verdict::Vacuous, 0));
     let gone = alone("no");
     assert_eq!((gone.clients.lost_acknowledged, gone.clients.unreachable_acknowledged), (gone.clients.ok, 0));
     assert_eq!(causes(&gone), BTreeMap::from([("no-copy-left", gone.losses.len())]));
@@ -86,7 +86,7 @@ fn what_a_dead_master_has_in_its_log_is_unreachable_and_not_lost() {
 fn a_run_that_ends_before_the_failover_says_that_the_cluster_is_not_up() {
     let crash = r#"{ "at": "10s", "crash": "n1" }"#;
     let early = run(PAIRS, crash, "11s");
-    assert_eq!((early.verdict, early.ending.is_up()), (Verdict::Passed, false));
+    assert_eq!((early.verdict, early.ending.is_up()), (Verdict::Vacuous, false));
     assert_eq!(early.ending.outages[0].owners, [Place(0)]);
     assert!(early.clients.unreachable_acknowledged > 400, "its replica has them: {:?}", early.clients);
     let late = run(PAIRS, crash, "30s");

@@ -8,8 +8,8 @@ use rcsim_observe::binaries::BinaryReport;
 use rcsim_observe::circumstances::Circumstances;
 use rcsim_observe::summary::{Failover, Summary, Verdict};
 use rcsim_observe::{
-    Application, ClientFailure, Consistency, Ending, FaultLedger, Finding, InvariantGuide, Judgement, Loss,
-    Names, Operation, Place, Record, WorldView,
+    Application, ClientFailure, Consistency, Ending, FaultLedger, Finding, Impact, InvariantGuide, Judgement,
+    LastingOutage, Loss, Names, Operation, Place, Record, Unjudged, WorldView,
 };
 use rcsim_protocol::SharedSort;
 use rcsim_scenario::{Action, Expectation, Scenario};
@@ -18,12 +18,12 @@ use rcsim_world::{Tally, World};
 use super::{JudgedRun, final_views};
 use crate::applications;
 use crate::clients::{availability, totals};
-use crate::expectations::{ExpectationResults, Expectations, MissedExpectation, RunEnd};
+use crate::expectations::{ExpectationResults, Expectations, RunEnd};
 use crate::failovers::Failovers;
 use crate::impact::{ImpactMeter, Results};
 use crate::judge::Judge;
 use crate::options::{Keep, Options};
-use crate::verdict::{excuse, is_void, verdict};
+use crate::verdict::{doubts, lasting_outage, mark_lasting_findings, verdict};
 
 impl JudgedRun {
     /// The server binaries that nodes have run so far, their crashes, and the invariants that could not be judged.
@@ -85,24 +85,23 @@ impl Collected {
         let now_ns = engine.now().0;
         let world = engine.world();
         let mut end = FinalState::of(world, now_ns, options, &operations, judge);
-        let expected =
-            expectations.map(|expectations| end.judge_expectations(expectations, &operations, judge));
-        let verdict = end.verdict(expected.as_ref());
-        let ExpectationResults { results, missed, unjudged, .. } = expected.unwrap_or_default();
-        let mut findings = take(&mut end.findings);
-        findings.extend(MissedExpectation::into_findings(missed));
-        findings.shared_sort_by_key(|finding| finding.at_ns);
-
         let client_failures = client_failures.unwrap_or_else(|| world.client_failures(now_ns));
         let failovers = failovers.finish(world);
         let measured = end.results(&operations, &client_failures, &failovers);
         let impact = meter.measure(&measured, judge, world, now_ns);
+        let (mut expected, outage) = match expectations {
+            Some(expectations) => end.judge_expectations(expectations, &operations, &impact, judge),
+            None => (None, None),
+        };
+        let mut findings = take(&mut end.findings);
+        let (results, unjudged) = expected.as_mut().map(|it| it.take_into(&mut findings)).unwrap_or_default();
+        findings.shared_sort_by_key(|finding| finding.at_ns);
         let circumstances = end.circumstances(&operations);
 
         let mut summary = Summary {
             scenario: world.scenario().name.clone(),
             seed: options.seed,
-            verdict,
+            verdict: Verdict::Unknown,
             fingerprint: engine.fingerprint().to_string(),
             sim_ns: now_ns,
             events: engine.handled(),
@@ -136,6 +135,8 @@ impl Collected {
             catalogue: catalogue(),
         };
         end.tallies.iter().for_each(|tally| applications::add_requests(tally, &mut summary));
+        summary.judgement.doubts = doubts(&summary, world, options, expected.as_ref(), outage);
+        summary.verdict = verdict(world.scenario(), options, &summary.findings, &summary.judgement.doubts);
         summary
     }
 }
@@ -225,44 +226,52 @@ impl<'a> FinalState<'a> {
         }
     }
 
+    /// Also returns the lasting outage, unless the scenario expects it, and marks the findings that belong to lasting harm.
     fn judge_expectations(
-        &self,
+        &mut self,
         mut expectations: Expectations,
         operations: &OperationLog,
+        impact: &Impact,
         judge: &mut Judge,
-    ) -> ExpectationResults {
+    ) -> (Option<ExpectationResults>, Option<LastingOutage>) {
         let FinalState { world, now_ns, .. } = *self;
+        let outage = lasting_outage(world.scenario(), &self.faults, impact);
+        let unjudged = judge.unjudged_invariants(&world.at(now_ns));
+        expectations.evaluate(&self.run_end(operations, impact, judge, &unjudged, outage.as_ref()));
         expectations.explain_misses(judge, world, now_ns);
-        expectations.finish(&RunEnd {
-            world,
-            now_ns,
+        let results =
+            expectations.finish(&self.run_end(operations, impact, judge, &unjudged, outage.as_ref()));
+        let unexpected = if results.expects_outage { None } else { outage };
+        mark_lasting_findings(world.scenario(), &mut self.findings, unexpected.as_ref(), impact);
+        (Some(results), unexpected)
+    }
+
+    fn run_end<'e>(
+        &'e self,
+        operations: &'e OperationLog,
+        impact: &'e Impact,
+        judge: &'e Judge,
+        unjudged_invariants: &'e [Unjudged],
+        lasting_outage: Option<&'e LastingOutage>,
+    ) -> RunEnd<'e> {
+        let scenario = self.world.scenario();
+        RunEnd {
+            world: self.world,
+            now_ns: self.now_ns,
             findings: &self.findings,
             operations,
-            clients: &world.scenario().clients,
+            clients: &scenario.clients,
             ledger: judge.ledger(),
             consistency: self.consistency.as_ref(),
             faults: &self.faults,
             applications: &self.applications,
             blind_spots: judge.blind_spots(),
-            unjudged_invariants: &judge.unjudged_invariants(&world.at(now_ns)),
-        })
-    }
-
-    /// `expected` is `None` for a run that has no expectations to judge, because a test steers it.
-    fn verdict(&self, expected: Option<&ExpectationResults>) -> Verdict {
-        let FinalState { world, options, .. } = *self;
-        let counting =
-            self.findings.iter().filter(|finding| excuse(world.scenario(), options, finding).is_none());
-        let mut verdict = verdict(counting, &self.faults);
-        let Some(expected) = expected else { return verdict };
-        // A run that was shortened on purpose may end before its cluster exists.
-        let is_void =
-            options.until_ns.is_none() && is_void(&expected.results, &self.ending, world.programs());
-        if is_void || expected.is_inconclusive || applications::have_missed_faults(world, &self.applications)
-        {
-            verdict = verdict.max(Verdict::Vacuous);
+            unjudged_invariants,
+            impact,
+            lasting_outage,
+            has_served: self.ending.has_served,
+            has_fixed_end: self.options.until_ns.is_some() || scenario.end() == rcsim_scenario::RunEnd::Until,
         }
-        expected.missed.iter().map(|missed| missed.verdict).fold(verdict, Verdict::max)
     }
 
     fn circumstances(&self, operations: &OperationLog) -> Circumstances {
@@ -299,6 +308,7 @@ fn judgement(judge: &Judge, world: &World, now_ns: u64) -> Judgement {
         invariants: applicable.map(|invariant| invariant.id).collect(),
         unjudged: judge.unjudged(&world.at(now_ns)),
         attributions: judge.attributions().to_vec(),
+        doubts: Vec::new(),
     }
 }
 
@@ -329,6 +339,6 @@ fn circumstances_of_plan(world: &World) -> Circumstances {
     all
 }
 
-pub(super) fn expects_linearizability(scenario: &Scenario) -> bool {
+fn expects_linearizability(scenario: &Scenario) -> bool {
     scenario.expect.iter().any(|expectation| matches!(expectation, Expectation::Linearizable(_)))
 }

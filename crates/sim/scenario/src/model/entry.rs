@@ -94,6 +94,11 @@ impl Scenario {
         self.timeline.iter().find(|entry| entry.id == id)
     }
 
+    /// The entries that mark the progress of its rollouts. They are the only checks without expectations.
+    pub fn rollout_marks(&self) -> impl Iterator<Item = &Entry> {
+        self.timeline.iter().filter(|entry| entry.checks().is_some_and(<[_]>::is_empty))
+    }
+
     /// Whether no entry of the timeline is a user's.
     pub fn has_only_drawn_entries(&self) -> bool {
         self.timeline.iter().all(|entry| entry.origin.is_drawn())

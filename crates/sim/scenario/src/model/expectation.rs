@@ -5,7 +5,7 @@
 use std::fmt;
 
 use super::event::{about, reason};
-use super::{ActionKind, EventFilter, LostWrites, Ratio, SlotRange, Span, Target};
+use super::{ActionKind, EventFilter, LostWrites, OutageLimits, Ratio, SlotRange, Span, Target};
 use crate::code;
 use crate::json::Json;
 use crate::keys::{KeyValue, object, optional, required, same, variants, with_default, words};
@@ -18,8 +18,8 @@ variants! {
     /// an `eventually` then starts at the check). Later releases may add variants and fields.
     #[derive(Clone, Debug, PartialEq, Eq)]
     pub enum Expectation {
-        /// The cluster must reach this state within a time limit, and then stay in it until the next timeline entry
-        /// acts or the run ends.
+        /// The cluster must reach this state within a time limit, and then stay in it until the next fault or
+        /// change of the cluster, or until the run ends.
         Eventually {
             /// The state.
             state: State = required("eventually", r#""cluster-ok""#),
@@ -84,13 +84,28 @@ variants! {
             /// With `true` every key must be, and with `false` at least one must not.
             bool = required("linearizable", "false")
         ),
-        /// At least this share of the scheduled operations must succeed. Operations that hang, or that wait behind a
-        /// hanging one, count as not successful.
+        /// At least this share of the requests must be served, as in the report's row `requests`. Those that hang, or
+        /// that wait behind a hanging one, count as not served.
         Availability {
             /// The least share.
             at_least: Ratio = required("availability", r#""95%""#),
             /// Only this client's operations count; by default those of all clients.
             client: Option<String> = optional("client", r#""c1""#).of(CLIENT_NAME),
+        },
+        /// The length of the longest period in which some slot is down. With `at-least`, the scenario expects an outage,
+        /// which may then last to the end of the run.
+        LongestOutage {
+            /// The maximum, or an object with limits.
+            limits: OutageLimits = required("longest-outage", r#""20s""#),
+            /// Whether the time in which a slot accepts no writes counts too.
+            writes: bool = with_default("writes", "false", "true"),
+        },
+        /// The total time in which some slot is down, as in the report's row `down`.
+        TimeDown {
+            /// The maximum, or an object with limits.
+            limits: OutageLimits = required("time-down", r#""30s""#),
+            /// Whether the time in which a slot accepts no writes counts too.
+            writes: bool = with_default("writes", "false", "true"),
         },
         /// All running nodes must see this node as the owner of these slots.
         Owner {

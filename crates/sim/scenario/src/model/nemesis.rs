@@ -2,7 +2,7 @@
 
 use rcsim_protocol::Version;
 
-use super::{ActionKind, Span, Target};
+use super::{ActionKind, FaultTimes, Scenario, Span, Target};
 use crate::json::Json;
 use crate::keys::{KeyValue, object, optional, required, with_default, words};
 use crate::read::Reading;
@@ -15,14 +15,18 @@ object! {
     pub struct Nemesis = "nemesis" {
         /// The earliest time at which a fault may begin.
         pub from: Span = with_default("from", r#""10s""#, r#""20s""#),
-        /// The time by which all have ended; by default two thirds of `until`, which leaves time to recover.
+        /// The time by which all have ended; by default two thirds of `until`, which leaves time to recover. If
+        /// the scenario has neither `until` nor `length`, it leaves room for three of the longest faults.
         pub to: Span = optional("to", r#""60s""#),
         /// The fault types to pick from, each with its weight.
         pub faults: Vec<(NemesisFault, u32)> = required("faults", r#"{ "crash": 1, "partition": 2 }"#),
         /// The shortest and longest time between the starts of two faults.
         pub gap: (Span, Span) = with_default("gap", r#"["1s", "8s"]"#, r#"["500ms", "4s"]"#),
-        /// The shortest and longest duration of a fault.
-        pub length: (Span, Span) = with_default("length", r#"["500ms", "12s"]"#, r#"["1s", "20s"]"#),
+        /// The shortest and longest duration of a fault. By default the durations follow the node timeout: some faults
+        /// end before or around it, and four in ten outlast a failover.
+        pub length: Option<(Span, Span)> = optional("length", r#"["1s", "20s"]"#),
+        /// The node timeout that the default durations follow; by default the longest one in the cluster.
+        pub for_timeout: Option<Span> = optional("for-timeout", r#""5s""#),
         /// How many faults may be active at the same time.
         pub at_most_at_once: u32 = with_default("at-most-at-once", "1", "2").of(ValueKind::Whole(1, 100)),
         /// Whether more than half of the masters always run and reach each other.
@@ -74,6 +78,12 @@ words! {
 }
 
 impl Nemesis {
+    /// The times that the default lengths of its faults follow in this scenario.
+    pub fn times(&self, scenario: &Scenario) -> FaultTimes {
+        self.for_timeout
+            .map_or_else(|| FaultTimes::of(scenario), |it| FaultTimes { timeout_ms: it.as_millis() })
+    }
+
     /// The maximum number of nodes that have a fault at the same time, in a cluster with this many masters.
     pub fn max_victims(&self, masters: u16) -> usize {
         if self.keep_majority { usize::from(masters).saturating_sub(1) / 2 } else { usize::MAX }

@@ -31,6 +31,11 @@ impl Origin {
 }
 
 impl Scenario {
+    /// Whether rcsim has generated all of it. The plans of earlier releases show that only by their drills and audits.
+    pub fn is_generated(&self) -> bool {
+        self.generated || self.timeline.iter().any(|it| matches!(it.origin, Origin::Drill(_) | Origin::Audit))
+    }
+
     /// Adds the key `origin` to the written entries that need it.
     pub(super) fn write_origins(&self, written: &mut [Json]) {
         // Without the key, a user's entries with such ids would be read back as drawn ones.

@@ -3,7 +3,7 @@
 use super::Reading;
 use crate::code;
 use crate::limits::MOST_DRAWS;
-use crate::model::{FaultUnit, Nemesis, Span, Target};
+use crate::model::{FaultUnit, Nemesis, Scenario, Span, Target};
 use crate::source::TreeNode;
 
 /// The keys that the nemesis `everything` draws: of the scenario itself, and of two of its objects.
@@ -26,8 +26,27 @@ const DRAWN_KEYS: [(Option<&str>, &[&str]); 3] = [
             "nodes",
         ],
     ),
-    (Some("nemesis"), &["from", "to", "gap", "length", "at-most-at-once", "keep-majority", "nodes", "unit"]),
+    (
+        Some("nemesis"),
+        &["from", "to", "gap", "length", "for-timeout", "at-most-at-once", "keep-majority", "nodes", "unit"],
+    ),
 ];
+
+/// A nemesis whose times are all left to rcsim has room for so many of its longest faults.
+const LONGEST_FAULTS: u64 = 3;
+
+/// Makes the default `until` later if the default faults of the nemesis need that. They end after two thirds of it.
+pub(super) fn make_room_for_faults(scenario: &mut Scenario, root: &TreeNode) {
+    let Some(nemesis) = &scenario.nemesis else { return };
+    let has_end = root.get("until").is_some() || root.get("nemesis").is_some_and(|it| it.get("to").is_some());
+    if has_end || nemesis.length.is_some() || scenario.draws_everything() {
+        return;
+    }
+    // Nobody waits for the faults that a node timeout of hours would need.
+    let longest_ms = nemesis.times(scenario).longest_ms().min(3_600_000);
+    let to_s = (nemesis.from.as_millis() + LONGEST_FAULTS * longest_ms).div_ceil(1_000);
+    scenario.until = scenario.until.max(Span::from_secs(to_s.div_ceil(2) * 3));
+}
 
 impl Reading<'_> {
     /// Checks the nemesis of a run that ends at `until`. Without an end, it leaves the last third of the run to recover.

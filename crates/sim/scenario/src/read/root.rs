@@ -67,7 +67,13 @@ pub(crate) fn scenario(
 
 /// Fills in the defaults that depend on other keys, and drops repeated names.
 fn complete(scenario: &mut Scenario, root: &TreeNode) {
-    scenario.complete_end(root);
+    scenario.set_end(scenario.end());
+    // A plan from before the key `origin` does not say whether its cluster was generated too.
+    let entries = root.get("timeline").map(TreeNode::elements).unwrap_or_default();
+    scenario.generated |= entries.iter().all(|entry| entry.get("origin").is_none())
+        && scenario.timeline.iter().any(|entry| entry.origin.is_drawn());
+    super::nemesis::make_room_for_faults(scenario, root);
+    scenario.complete_stated_defaults(root);
     scenario.complete_fork_time(root);
     for host in std::mem::take(&mut scenario.hosts) {
         scenario.add_host(&host);

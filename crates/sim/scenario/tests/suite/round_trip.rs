@@ -115,6 +115,15 @@ fn expectation() -> impl Strategy<Value = Expectation> {
         (client(), count()).prop_map(|(client, count)| Expectation::StaleReads { client, count }),
         any::<bool>().prop_map(Expectation::Linearizable),
         (client(), ratio()).prop_map(|(client, at_least)| Expectation::Availability { client, at_least }),
+        (span(), 0..4_u8).prop_map(|(length, form)| {
+            let at_least = (form % 2 == 0).then_some(length);
+            let limits =
+                rcsim_scenario::OutageLimits(rcsim_scenario::SpanBounds { at_least, at_most: Some(length) });
+            match form {
+                0 | 1 => Expectation::LongestOutage { limits, writes: form == 0 },
+                _ => Expectation::TimeDown { limits, writes: form == 3 },
+            }
+        }),
         (slots, target()).prop_map(|(slots, is)| Expectation::Owner { slots, is }),
         (node(), proptest::option::of(target())).prop_map(|(node, of)| {
             let is = if of.is_some() { NodeRole::Replica } else { NodeRole::Master };
@@ -357,7 +366,8 @@ fn nemesis() -> impl Strategy<Value = Nemesis> {
             to: Span::from_secs(50),
             faults: faults.into_iter().map(|(fault, _)| (fault, weight)).collect(),
             gap: (short, short.saturating_add(more)),
-            length: (short, short.saturating_add(more)),
+            length: keep_majority.then(|| (short, short.saturating_add(more))),
+            for_timeout: (!keep_majority).then_some(short),
             at_most_at_once,
             nodes: keep_majority.then(|| Target::Node("n1".to_owned())),
             unit: if weight % 2 == 0 {
@@ -447,6 +457,8 @@ fn scenario() -> impl Strategy<Value = Scenario> {
         end: None,
         included_bugs: Vec::from_iter(run.2.map(|_| "tied-sort".to_owned())),
         exercise: None,
+        generated: run.1.is_some(),
+        stated_defaults: Vec::new(),
         log: vec![LogMoment {
             at: Span::from_secs(1),
             event: "fail".to_owned(),

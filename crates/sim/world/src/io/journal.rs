@@ -43,6 +43,25 @@ pub struct EntryEdge {
     pub at_ns: u64,
 }
 
+/// The commands that can change a node's role, slots, settings, connections or files, or block its event loop.
+const ADMINISTRATION: &str = "ACL BGREWRITEAOF BGSAVE CLIENT CLUSTER CONFIG DEBUG FAILOVER FLUSHALL FLUSHDB MIGRATE \
+    MODULE PSYNC REPLCONF REPLICAOF SAVE SHUTDOWN SLAVEOF SYNC";
+
+/// The subcommands of CLUSTER that change nothing.
+const CLUSTER_QUERIES: &str = "COUNT-FAILURE-REPORTS COUNTKEYSINSLOT GETKEYSINSLOT HELP INFO KEYSLOT LINKS MYID \
+    MYSHARDID NODES REPLICAS SHARDS SLAVES SLOT-STATS SLOTS";
+
+/// Whether a command with these first two words does more than read the state of a node, or use keys as any client does.
+pub fn is_administration(name: &[u8], subcommand: &[u8]) -> bool {
+    let is_one_of =
+        |given: &[u8], words: &str| words.split(' ').any(|word| word.as_bytes().eq_ignore_ascii_case(given));
+    let is_query = is_one_of(name, "CLUSTER") && is_one_of(subcommand, CLUSTER_QUERIES)
+        || is_one_of(name, "CONFIG") && is_one_of(subcommand, "GET")
+        || is_one_of(name, "CLIENT") && !is_one_of(subcommand, "IMPORT-SOURCE KILL PAUSE UNPAUSE")
+        || is_one_of(name, "DEBUG") && is_one_of(subcommand, "DIGEST");
+    !is_query && is_one_of(name, ADMINISTRATION)
+}
+
 /// The output that the caller of the world has not taken yet, and the totals of the run.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Journal {
@@ -62,6 +81,8 @@ pub(crate) struct Journal {
     /// The results that a fault in several steps waits for, after its entry's index. They are not for the caller.
     pub(crate) awaited_results: Vec<(u32, Option<CommandResult>)>,
     pub(crate) entry_edges: Vec<EntryEdge>,
+    /// When redis-cli or a script last sent a command that [can change a node](is_administration), in ns.
+    pub(crate) administered_ns: Option<u64>,
     /// Timeline indexes of the `check` entries whose expectations have to be evaluated now.
     pub(crate) due_checks: Vec<u32>,
     /// Warnings about things that the simulation cannot do with a real server, one line each.

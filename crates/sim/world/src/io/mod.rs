@@ -58,7 +58,7 @@ pub use host_events::{ApplicationHost, HostEvent, StreamError, StreamId};
 use inflows::Inflows;
 pub(crate) use inflows::{RECEIVE_BUFFER, SEND_BUFFER};
 use journal::Journal;
-pub use journal::{CommandResult, EntryEdge};
+pub use journal::{CommandResult, EntryEdge, is_administration};
 use node_ids::NodeIds;
 use port_moves::PortMoves;
 pub(crate) use real_hosts::AnnouncedRole;

@@ -114,7 +114,6 @@ fn check_converged(view: &dyn WorldView, nodes: &[(Place, &dyn NodeView)]) -> Re
     Ok(())
 }
 
-/// Checks that every slot has a running master that believes it owns the slot and has `cluster_state:ok`.
 /// Describes the first node about which two views differ.
 fn disagreement(view: &dyn WorldView, views: [(Place, &Beliefs); 2]) -> String {
     let [(_, one), (_, other)] = views;
@@ -140,15 +139,14 @@ fn name_of(view: &dyn WorldView, node: NodeIx) -> String {
     view.place_of(node).map_or("a node".to_owned(), |place| view.place_name(place))
 }
 
+/// Checks that every slot has a running master that believes it owns the slot and has `cluster_state:ok`.
 fn check_slots_covered(view: &dyn WorldView, real_slots: SlotSet) -> Result<(), String> {
     let mut covered = real_slots;
     for place in (0..view.place_count()).map(Place) {
         let running = view.process(place) == Process::Running;
         let Some(node) = view.node(place).filter(|node| running && node.state_ok()) else { continue };
         let Some(me) = node.peer(node.me()) else { continue };
-        for slot in me.slots.iter() {
-            covered.insert(slot);
-        }
+        covered = covered.union(&me.slots);
     }
     match SLOT_COUNT - covered.len() {
         0 => Ok(()),

@@ -43,6 +43,11 @@ impl<'a> At<'a> {
         self.hosts[place].refusals()
     }
 
+    /// Whether redis-cli or a script has sent a command that can change a node at this very moment.
+    pub fn is_administered(self) -> bool {
+        self.io.journal.administered_ns == Some(self.now.0)
+    }
+
     /// The requests that clients have skipped, and those that are overdue now.
     pub fn overdue_requests(self) -> Vec<OverdueRequests> {
         self.clients.overdue_requests(self.now.0)

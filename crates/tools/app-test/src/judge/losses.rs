@@ -165,7 +165,7 @@ fn has_unrecorded_reader(run: &Summary, start_ns: u64) -> bool {
     let readers = [ActionKind::Command, ActionKind::Cli, ActionKind::Script, ActionKind::Session].map(Some);
     let have_programs_passed = run.programs.iter().all(|it| it.ended.is_some_and(|end| end.status == 0));
     run.faults.iter().any(|it| readers.contains(&it.kind) && it.last_start_ns() > Some(start_ns))
-        || have_programs_passed && run.expectations.iter().any(|it| it.held == Some(false))
+        || have_programs_passed && run.expectations.iter().any(|it| it.held() == Some(false))
 }
 
 /// Whether its sender has got a reply that the data has caused, or waits for data.

@@ -84,7 +84,7 @@ impl Measure {
         if finding.kind != FindingKind::Expectation {
             return Measure::Violation(finding.id.clone(), finding.places.clone());
         }
-        let missed = run.expectations.iter().filter(|it| it.held == Some(false));
+        let missed = run.expectations.iter().filter(|it| it.held() == Some(false));
         let entry = finding.facts.entry.clone();
         Measure::Missed {
             id: finding.id.clone(),
@@ -151,7 +151,7 @@ impl Measure {
             Measure::Missed { id, entry, expectations } => {
                 let is_same = |it: &Finding| it.id == *id && it.facts.entry == *entry;
                 let is_met = |text: &String| {
-                    run.expectations.iter().any(|it| it.text == *text && it.held == Some(true))
+                    run.expectations.iter().any(|it| it.text == *text && it.held() == Some(true))
                 };
                 seen(run.findings.iter().any(is_same), expectations.iter().all(is_met))
             }

@@ -6,7 +6,7 @@
 
 use rcsim_protocol::SharedSort;
 use rcsim_protocol::phrases::{counted_with_commas, enumerated};
-use rcsim_report::answer::{DEGRADED_LINKS, MILLISECONDS_DECIDE};
+use rcsim_report::answer::DEGRADED_LINKS;
 use rcsim_scenario::{Expectation, State};
 
 use super::column::{Column, Problem};
@@ -203,10 +203,7 @@ impl<'a> Choice<'a> {
         );
         notes.extend(self.columns.iter().flat_map(Column::warnings));
         notes.extend(has_degraded_links.then(|| DEGRADED_LINKS.to_owned()));
-        notes.extend(
-            has_competing_elections
-                .then(|| format!("several shards competed for votes; {MILLISECONDS_DECIDE}")),
-        );
+        notes.extend(has_competing_elections.then(|| "several shards competed for votes".to_owned()));
         // JSON has one text for each label.
         lines.extend((!notes.is_empty()).then(|| ("note", notes.join("; "))));
         lines
@@ -422,6 +419,9 @@ fn is_failure(expectation: &Expectation) -> bool {
         | Expectation::Now { state: State::ClusterFail, node: None }
         | Expectation::Eventually { state: State::ClusterFail, node: None, .. } => true,
         Expectation::StaleReads { count, .. } => count.at_least > 0,
+        Expectation::LongestOutage { limits, .. } | Expectation::TimeDown { limits, .. } => {
+            limits.0.at_least.is_some()
+        }
         other => other.lost_writes().is_some_and(|wanted| wanted.count.at_least > 0),
     }
 }

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use rcsim_observe::impact::{Downtime, FaultImpact, FaultOutcome, Impact, KeyCount};
-use rcsim_observe::{ActionKind, FindingKind, Harm, Summary, Verdict};
+use rcsim_observe::{ActionKind, Doubt, FindingKind, Harm, Summary, Verdict};
 use rcsim_report::VerdictText;
 use rcsim_report::answer::{TimeDown, has_degraded_links};
 use rcsim_report::applications;
@@ -126,7 +126,13 @@ impl RunCost {
     pub(super) fn of(run: &Summary, plan: &Scenario, options: &Options) -> RunCost {
         let impact = &run.impact;
         let problems = problems(run, plan, options);
-        let is_inconclusive = run.verdict != Verdict::Passed && problems.is_empty();
+        // A comparison ranks outages itself, and that is what it is asked for.
+        let is_outage = |doubt: &Doubt| matches!(doubt, Doubt::LastingOutage(_) | Doubt::NoFailover { .. });
+        let doubts = &run.judgement().doubts;
+        let is_only_down = run.verdict == Verdict::Vacuous
+            && doubts.iter().all(is_outage)
+            && run.expectations.iter().all(|it| it.held().is_some());
+        let is_inconclusive = run.verdict != Verdict::Passed && problems.is_empty() && !is_only_down;
         let reason = || VerdictText::of(run).reason;
         let down = TimeDown::of(run);
         RunCost {
@@ -311,7 +317,7 @@ fn problems(run: &Summary, plan: &Scenario, options: &Options) -> BTreeSet<Strin
     let missed = run
         .expectations
         .iter()
-        .filter(|it| it.held == Some(false))
+        .filter(|it| it.held() == Some(false))
         .map(|it| format!("{MISSES} \"{}\"", it.text));
     let counting = run.findings.iter().filter(|finding| excuse(plan, options, finding).is_none());
     let found = counting.filter_map(|finding| match finding.kind {

@@ -355,7 +355,7 @@ fn a_stall_and_a_crash_have_their_own_figures_and_riding_out_the_stall_wins() {
     let comparison = Comparison { variants, seeds, until: None, known_weaknesses: KnownWeaknesses::Allow };
     let mut runs = Compared::new();
     let servers = [Servers::default(), Servers::default()];
-    let ran = comparison.run(&servers, 1, &false.into(), &Compared::new(), &mut |run, figures| {
+    let ran = comparison.run(&servers, 1, 1, &false.into(), &Compared::new(), &mut |run, figures| {
         drop(runs.insert(run, figures))
     });
     assert!(

@@ -109,14 +109,12 @@ impl Reproducer {
     /// Shrinks a plan whose seed shows the mark, with at most `runs` attempts. `None` if it was aborted at the start.
     pub(super) fn shrunk(
         bench: &dyn Bench,
-        mut plan: Scenario,
+        plan: Scenario,
         mark: &Mark,
         runs: u64,
         go_on: &dyn Fn() -> bool,
         progress: &mut dyn FnMut(ScenarioSize, u64),
     ) -> Option<Reproducer> {
-        // With an earlier `until`, the run must still continue for as long as before.
-        plan.set_end(plan.end());
         let mark = mark.clone();
         let before = ScenarioSize::of(&plan);
         let counts = Counts::default();

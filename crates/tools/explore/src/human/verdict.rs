@@ -96,6 +96,9 @@ fn without_failure(swept: &Swept) -> String {
 fn example(tally: &Tally, count: u64) -> String {
     let Some((gravest, runs)) = tally.ended.iter().next_back() else { return String::new() };
     let seed = runs.first_seed;
+    if let (RunConclusion::Judged(Verdict::Vacuous), Some((seed, doubts))) = (gravest, &tally.doubts) {
+        return format!("; seed {seed}: {doubts}");
+    }
     match (gravest, Example::all(tally).first()) {
         (RunConclusion::Bug, _) => {
             format!("; seed {seed}: rcsim panicked, which is a bug in rcsim; please report it")

@@ -373,6 +373,7 @@ impl<'a> Attempt<'a> {
             "disk": { "fsync": "500us" },
             "timeline": timeline.collect::<Vec<_>>(),
             "until": duration(until),
+            "end": "until",
             "seed": self.seed,
         })
     }

@@ -9,7 +9,7 @@ import { pathToFileURL } from "node:url";
 import { test } from "node:test";
 import { RCSIM, accessibility, labForTests, openPage } from "./browser.js";
 
-const SCENARIO = { name: "twice", until: "4s", timeline: [{ when: { command: "INCR" }, "lose-reply": true }, { at: "1s", pause: "n1", for: "2s" }] };
+const SCENARIO = { name: "twice", until: "4s", end: "until", timeline: [{ when: { command: "INCR" }, "lose-reply": true }, { at: "1s", pause: "n1", for: "2s" }] };
 const PROGRAM = String.raw`
 import os, socket, time
 def ask(line, times=1):

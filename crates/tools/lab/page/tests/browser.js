@@ -57,6 +57,7 @@ export const ISOLATED = {
   clients: [{ name: "c1", near: "n1", prefix: "iso", group: 100_000, keys: 100_000, reads: "0/1", rate: "50/s", concurrency: 8 }],
   timeline: [{ at: "2s", partition: [["n1"], ["*"]], for: "7s" }],
   until: "12s",
+  end: "until",
 };
 
 /** The same with another number of nodes. @param {number} nodes */

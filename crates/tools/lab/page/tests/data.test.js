@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { ISOLATED, ONE_FILE, accessibility, changed, labForTests, linkTo, openPage, startLab } from "./browser.js";
 
 const lab = labForTests();
-const SMALL = { name: "small", cluster: { settings: { "cluster-node-timeout": "2s", "repl-diskless-sync-delay": "0" } }, until: "10s" };
+const SMALL = { name: "small", cluster: { settings: { "cluster-node-timeout": "2s", "repl-diskless-sync-delay": "0" } }, until: "10s", end: "until" };
 
 /** @typedef {import("playwright-core").Page} Page */
 

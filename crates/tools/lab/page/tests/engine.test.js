@@ -40,7 +40,7 @@ test("a new run breaks off an older one whose answer is not needed any more", { 
     const ended = [];
     // A run that is not broken off ends first, with a result or at the engine's time limit.
     void ask({ ask: "run", scenario: long, seed: "1" }).then(() => ended.push("long"), () => ended.push("long, with an error"));
-    await ask({ ask: "run", scenario: { name: "short", until: "5s" }, seed: "1" });
+    await ask({ ask: "run", scenario: { name: "short", until: "5s", end: "until" }, seed: "1" });
     return [...ended, "short"];
   });
   assert.deepEqual(ended, ["short"]);

@@ -17,6 +17,7 @@ const EMPTY_MASTER = {
   timeline: [{ at: "2s", pause: "n5", for: "1s" }, { at: "8s", crash: "n1", for: "1s" }],
   expect: [{ "lost-acknowledged-writes": 0 }],
   until: "20s",
+  end: "until",
 };
 
 /** It sends its INCR again after a broken connection. With the argument `check` it notices that. */

@@ -16,8 +16,9 @@ const SCENARIO = {
   cluster: { settings: { "cluster-node-timeout": "2s" } },
   timeline: [{ at: "5s", crash: "n1" }, { at: "12s", cli: "-h n2 CLUSTER INFO" }],
   until: "15s",
+  end: "until",
 };
-const FIFTY = { name: "fifty nodes", cluster: { masters: 25, replicas: 1 }, timeline: [{ at: "5s", crash: "n1" }], until: "40s" };
+const FIFTY = { name: "fifty nodes", cluster: { masters: 25, replicas: 1 }, timeline: [{ at: "5s", crash: "n1" }], until: "40s", end: "until" };
 
 const folder = mkdtempSync(join(tmpdir(), "rcsim-page-"));
 const lab = labForTests();

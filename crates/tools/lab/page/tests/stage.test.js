@@ -22,7 +22,7 @@ const HEARINGS = { node: /node-added|handshake-completed/, pfail: /^(pfail|failu
 function scenarioFor(seed, random) {
   const trouble = [{ pause: "n2" }, { cut: { from: "n3", to: "*" } }, { network: { between: ["n2", "*"], drop: "auth-ack" } }][seed % 3];
   return {
-    name: "random", seed, until: `${END}ms`,
+    name: "random", seed, until: `${END}ms`, end: "until",
     cluster: { masters: 3 + random(2), replicas: 2, extra: 1, settings: { "cluster-node-timeout": "1500ms" } },
     network: { latency: { uniform: ["1ms", `${2 + random(200)}ms`] } },
     clients: [{ name: "c1", rate: "20/s" }],
@@ -121,7 +121,7 @@ for (let seed = 1; seed <= SEEDS; seed++) {
 
 test("each of 100 nodes has a name, on the ring and in the tree of who told whom", async () => {
   const meet = { at: "100ms", command: { node: "n1", argv: ["CLUSTER", "MEET", "ip-of:e1", "port-of:e1"] } };
-  const scenario = { name: "large", cluster: { masters: 33, replicas: 2, extra: 1, settings: { "cluster-node-timeout": "3s" } }, timeline: [meet], until: "3s" };
+  const scenario = { name: "large", cluster: { masters: 33, replicas: 2, extra: 1, settings: { "cluster-node-timeout": "3s" } }, timeline: [meet], until: "3s", end: "until" };
   const { page } = await openPage(lab.browser, linkTo(lab.url, { scenario, ms: 3000 }));
   assert.equal(await page.locator("#ring :is(.name, .spoke)").count(), 100);
   await page.getByRole("button", { name: "News" }).click();

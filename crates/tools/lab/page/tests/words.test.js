@@ -101,7 +101,7 @@ test("the health names every master that is cut off, and from whom", { skip: Boo
     [[], "n1 cut off", "n1 was cut off"],
   ];
   for (const [clients, brief, clause] of cases) {
-    const scenario = { name: "isolated", clients, timeline: [{ at: "1s", partition: [["n1"], ["*"]] }], until: "3s" };
+    const scenario = { name: "isolated", clients, timeline: [{ at: "1s", partition: [["n1"], ["*"]] }], until: "3s", end: "until" };
     /** @type {import("../types.js").Run} */
     const run = await ask({ ask: "run", scenario, seed: "1" });
     const { detail, sentence } = healthOf(run, new StateHistory(run).at(2000), 2000);

@@ -1,6 +1,6 @@
 //! Why no replica has replaced a failed master (L4). Each candidate needs an obstacle of its own.
 
-use rcsim_observe::reason::{BindCause, VoteDenied};
+use rcsim_observe::reason::{BindCause, Departure, VoteDenied};
 use rcsim_observe::{Event, NodeView, Place, Record};
 use rcsim_protocol::{Change, NodeFlags, Slot};
 
@@ -18,6 +18,7 @@ pub(super) enum Obstacle {
     Released,
     Latecomer,
     Vanished,
+    Forgotten,
     OtherShard,
     Sibling,
     RankedSibling,
@@ -41,6 +42,7 @@ pub(super) fn blocked(kind: Obstacle, violation: &Violation, scene: Scene<'_>) -
             Case::released,
             Case::latecomer,
             Case::vanished,
+            Case::forgotten,
             Case::outvoted,
             Case::old_data,
         ];
@@ -117,6 +119,23 @@ impl<'a> Case<'a> {
             it.place == Some(place) && matches!(it.event, Event::Started { node, .. } if node != master)
         })?;
         (!marks(self.view) || !self.has_majority(&marks)).then(|| (Obstacle::Vanished, Mark::of(start)))
+    }
+
+    /// A voter ignores the requests of a node that it has forgotten, and the data may be too old when the ban ends (CM-19).
+    fn forgotten(&self) -> Found {
+        let refused_ns = self.candidate.refusal.as_ref()?.record.at_ns;
+        let first_election_ns = self.vacancy.failed_ns + self.scene.facts.timing.first_election(0);
+        let me = self.view.me();
+        let ban = |voter: &dyn NodeView| {
+            let mut records = self.scene.records_until(self.scene.world.place_of(voter.me())?, refused_ns);
+            let last = records.find(
+                |it| matches!(it.event, Event::NodeAdded { node, .. } | Event::NodeRemoved { node, .. } if node == me),
+            )?;
+            let is_ban = matches!(last.event, Event::NodeRemoved { why: Departure::Forget, .. });
+            (is_ban && last.at_ns <= first_election_ns).then(|| Mark::of(last))
+        };
+        let mark = self.voters().find_map(|voter| ban(self.scene.running(voter)?))?;
+        (!self.has_majority(&|voter| ban(voter).is_none())).then_some((Obstacle::Forgotten, mark))
     }
 
     /// Whether this process has seen the master's new ID, in a release that then sets FAIL (DV-34).

@@ -469,6 +469,17 @@ fn an_obstacle_of_one_candidate_does_not_explain_its_sibling() {
 }
 
 #[test]
+fn a_ban_explains_a_candidate_whose_data_grow_too_old_but_not_its_sibling() {
+    let story = |bench: &mut CheckBench| {
+        let why = rcsim_observe::reason::Departure::Forget;
+        bench.event(2, Event::NodeRemoved { node: node(3), why });
+        bench.event(3, TOO_OLD);
+    };
+    assert!(vacancy(CheckBench::new(3, 3), story).contains("HS-04"));
+    assert!(!vacancy(CheckBench::new(3, 6), story).contains("HS-04"), "its sibling has no obstacle");
+}
+
+#[test]
 fn a_late_replica_is_exempt_only_if_it_could_never_have_learned_the_slots() {
     fn join(bench: &mut CheckBench) {
         bench.event(3, Event::NodeAdded { node: node(0), how: Arrival::Gossip });

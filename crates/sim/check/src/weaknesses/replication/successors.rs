@@ -10,7 +10,11 @@ use crate::safety::sane_successor::{Succession, SuccessorData};
 use crate::weaknesses::detector::{Mark, Scene, Violation};
 
 pub(super) fn forced(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
-    let mut records = scene.records(violation.detail::<Succession>()?.successor);
+    forced_promotion(scene.records(violation.detail::<Succession>()?.successor))
+}
+
+/// The operator's request, if the first of these records is a forced promotion.
+fn forced_promotion<'a>(mut records: impl Iterator<Item = &'a Record>) -> Option<Mark> {
     let promotion = records.next()?;
     let is_request = |record: &&Record| {
         use ManualFailoverKind::{Force, Takeover};
@@ -59,7 +63,17 @@ pub(super) fn moved_without_advantage(violation: &Violation, scene: Scene<'_>) -
             && record.event == Event::ReplicationDown { why: ReplicationDown::Repointed }
     });
     let has_rival = scene.all_running().any(|(_, node)| master_of(node) == Some(succession.old_master));
-    (offset == Some(Offset::ZERO) || !had_link || !has_rival).then_some(mark)
+    let may_win = offset == Some(Offset::ZERO) || !had_link || !has_rival;
+    (may_win || has_followed_forced_master(succession, scene)).then_some(mark)
+}
+
+/// A replica that stays in its shard keeps its offset, even if its new master was promoted without the shard's data.
+fn has_followed_forced_master(succession: Succession, scene: Scene<'_>) -> bool {
+    let Some(master) = scene.world.place_of(succession.old_master) else { return false };
+    let synced_ns = scene.last_of(succession.successor, &[EventKind::ReplicationUp]).map_or(0, |it| it.at_ns);
+    let mut records =
+        scene.records(master).skip_while(|it| !matches!(it.event, Event::Promoted { .. })).peekable();
+    records.peek().is_some_and(|promotion| promotion.at_ns > synced_ns) && forced_promotion(records).is_some()
 }
 
 pub(super) fn unsynced(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
@@ -122,6 +136,23 @@ mod tests {
             let mut bench = CheckBench::of_version(3, 3, version);
             bench.crash(if has_rival { 5 } else { 3 });
             assert_eq!(elect(&mut bench, 4, events), expected, "case {index}");
+        }
+    }
+
+    #[test]
+    fn a_replica_may_keep_its_offset_only_under_a_master_that_was_forced_in() {
+        let switch = repointed(0, ReconfigureCause::SlotsTaken);
+        let ran = Event::ElectionScheduled { delay_ms: 500, rank: 0, offset: Offset(9) };
+        for (cause, expected) in [(PromotionCause::Takeover, Some("X-25")), (PromotionCause::Election, None)]
+        {
+            let mut bench = CheckBench::of_version(3, 3, Version::Valkey81);
+            bench.advance(MS);
+            bench.event(0, promoted(cause, 3, 8));
+            bench.event(4, switch.clone());
+            [REPOINTED, ran.clone()].into_iter().for_each(|event| bench.event(4, event));
+            bench.world.places[4].node.lead(node(4));
+            bench.event(4, promoted(PromotionCause::Election, 0, 9));
+            assert_eq!(bench.known("S11").last(), Some(&expected));
         }
     }
 

@@ -42,7 +42,7 @@ fn outcome(cluster: &str, entries: &[&str], at_s: u64, shutdown: &str) -> String
     }));
     words.dedup();
     words.extend(failure(&run).map(|it| it.facts.case.as_str()));
-    assert_eq!(run.expectations[0].held, Some(failure(&run).is_none()));
+    assert_eq!(run.expectations[0].held(), Some(failure(&run).is_none()));
     words.join(", ")
 }
 
@@ -79,7 +79,7 @@ fn an_unsettled_cluster_fails_a_strict_audit_and_passes_none() {
     ] {
         let run = run(PAIR, &[r#"{ "at": "1s", "crash": "n2" }"#], 2, keys);
         assert_eq!(
-            (run.verdict, run.expectations.iter().map(|it| it.held).collect()),
+            (run.verdict, run.expectations.iter().map(|it| it.held()).collect()),
             (verdict, held),
             "{keys}"
         );

@@ -8,7 +8,7 @@ use rcsim_observe::Event;
 use rcsim_protocol::{Command, Reply};
 
 use super::{RunningProgram, Terminal};
-use crate::io::{Io, SocketUse};
+use crate::io::{Io, SocketUse, is_administration};
 use crate::payload::Payload;
 use crate::terminals::script::resolve_localhost;
 use crate::terminals::silence::send_commands;
@@ -103,6 +103,10 @@ impl Terminal {
     ) -> Option<ProgramInput> {
         if let Some(RunningProgram { entry, .. }) = self.running {
             cx.ledger.count_effect(entry, "commands", 1);
+            let word = |index| command.word(index).unwrap_or_default();
+            if is_administration(word(0), word(1)) {
+                cx.io.journal.administered_ns = Some(cx.schedule.now().0);
+            }
             cx.record(None, Event::ProgramAsked { fault: cx.ledger.fault_number(entry) });
         }
         let Some(conn) = self.connection(number) else { return Some(ProgramInput::Closed(number)) };

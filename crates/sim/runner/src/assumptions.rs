@@ -1,0 +1,182 @@
+//! Repeats a passing run at the ends of the range of each value that it may rest on, and that its scenario does not give.
+//!
+//! Any change shifts the timing, so a run with a tight deadline can fail at an end by luck. Further seeds therefore have to
+//! confirm that the value makes the difference.
+
+mod table;
+
+use rcsim_observe::assumption::{AssumedValue, EndFailure, RerunFigures, TestedAssumption, TriedEnd};
+use rcsim_observe::{Doubt, Finding, Summary, Verdict};
+use rcsim_scenario::{Budget, RunEnd, Scenario, Span};
+use rcsim_world::Servers;
+
+use crate::options::{Keep, Options};
+use crate::run::run_to_end_of_rollouts;
+use crate::verdict::{excuse, gravity, verdict};
+use table::{ASSUMPTIONS, End};
+
+/// A failure is confirmed once so many further seeds fail at that end, and pass with the default.
+const CONFIRMING_SEEDS: u64 = 2;
+/// It was luck once so many further seeds pass at that end.
+const REFUTING_SEEDS: u64 = 3;
+const MOST_FURTHER_SEEDS: u64 = 6;
+/// A rerun may take so many times the events of the run, and [`SPARE_EVENTS`] more. A large cluster that does not recover
+/// would otherwise be watched for an hour.
+const EVENT_FACTOR: u64 = 3;
+const SPARE_EVENTS: u64 = 10_000_000;
+
+/// The seeds of a sweep or a comparison whose assumptions are tested are its first ones. With a nemesis there are more of
+/// them, because each has other faults.
+pub fn seeds_with_tested_assumptions(scenario: &Scenario) -> u64 {
+    if scenario.nemesis.is_some() { 20 } else { 3 }
+}
+
+/// Tests the assumptions of a run that has passed, and makes it inconclusive if one of them decides that. `scenario` is the one
+/// that was run. Nothing happens to a run that touches no assumption, and to a generated one.
+pub fn test_assumptions(
+    run: &mut Summary,
+    scenario: &Scenario,
+    options: &Options,
+    servers: &Servers,
+    go_on: &dyn Fn() -> bool,
+) {
+    if run.verdict != Verdict::Passed || scenario.draws_everything() || scenario.is_generated() {
+        return;
+    }
+    let touched = ASSUMPTIONS.iter().filter(|row| !scenario.gives(row.value) && (row.matters)(scenario, run));
+    let mut tested = Vec::new();
+    for row in touched {
+        // Further seeds get the same faults.
+        let plan = crate::plan(scenario, run.seed);
+        let reruns = Reruns { value: row.value, plan: &plan, original: run, options, servers, go_on };
+        tested.push(TestedAssumption {
+            value: row.value,
+            how_to_measure: row.how_to_measure,
+            own: figures(run),
+            ends: (row.ends)(&plan).into_iter().map(|end| reruns.try_end(end)).collect(),
+        });
+    }
+    let refuted = tested.iter().filter(|it| it.refutation().is_some());
+    run.judgement.doubts.extend(refuted.map(|it| Doubt::Assumption(it.value)));
+    run.impact.assumptions = tested;
+    run.verdict = verdict(scenario, options, &run.findings, &run.judgement.doubts);
+}
+
+/// The reruns for one value.
+struct Reruns<'a> {
+    value: AssumedValue,
+    plan: &'a Scenario,
+    original: &'a Summary,
+    options: &'a Options,
+    servers: &'a Servers,
+    go_on: &'a dyn Fn() -> bool,
+}
+
+impl Reruns<'_> {
+    fn try_end(&self, End { words, mut overrides }: End) -> TriedEnd {
+        // Data make a replica sync for longer than a fixed end allows.
+        if self.value == AssumedValue::Data && self.plan.end() == RunEnd::Until {
+            overrides.push(("end".to_owned(), RunEnd::Judged.word().to_owned()));
+        }
+        let first = self.changed(&overrides).and_then(|changed| Ok((self.run(&changed, 0)?, changed)));
+        let ((run, period_ns), changed) = match first {
+            Ok(first) => first,
+            Err(why) => return TriedEnd { words, overrides, figures: Err(why), failure: None },
+        };
+        if period_ns > changed.until.as_nanos() && self.options.until_ns.is_none() {
+            overrides.push(("until".to_owned(), Span::from_nanos(period_ns).to_string()));
+        }
+        let failure = self.failure(&run).map(|happened| self.confirm(&changed, happened));
+        let figures = match run.verdict {
+            Verdict::Unknown if failure.is_none() => Err("that run was too long"),
+            _ => Ok(figures(&run)),
+        };
+        TriedEnd { words, overrides, figures, failure }
+    }
+
+    /// The plan as `--set` would change it, so that the report prints exactly what was tried.
+    fn changed(&self, overrides: &[(String, String)]) -> Result<Scenario, &'static str> {
+        if self.plan.runs_programs() {
+            return Err("rcsim does not repeat the run of your program");
+        }
+        if self.value == AssumedValue::Data && !self.servers.is_empty() {
+            return Err("server binaries take no `data`");
+        }
+        let overrides = Vec::from_iter(overrides.iter().map(|(path, value)| (path.as_str(), value.as_str())));
+        rcsim_scenario::parse_with(&self.plan.to_json(), "rerun", &crate::vocabulary(), &overrides)
+            .map_err(|_| "this cluster cannot start with that value")
+    }
+
+    /// A run with a seed that is `step` after the original's, and the time at which its clients were to stop, in ns.
+    fn run(&self, scenario: &Scenario, step: u64) -> Result<(Summary, u64), &'static str> {
+        let options = Options {
+            keep: Keep::Nothing,
+            until_ns: self.options.until_ns,
+            known_weaknesses: self.options.known_weaknesses,
+            ..Options::seeded(self.original.seed.wrapping_add(step))
+        };
+        let events = self.original.events.saturating_mul(EVENT_FACTOR).saturating_add(SPARE_EVENTS);
+        let scenario = Scenario { budget: Some(Budget { events }), ..scenario.clone() };
+        let result = run_to_end_of_rollouts(&scenario, &options, self.servers, self.go_on);
+        if !(self.go_on)() {
+            return Err("that run was interrupted");
+        }
+        result.map_err(|_| "the server binaries could not run it")
+    }
+
+    /// How a rerun has failed, as a clause; `None` if it has not.
+    fn failure(&self, run: &Summary) -> Option<String> {
+        let counts =
+            |it: &&Finding| gravity(it) >= Verdict::Liveness && excuse(self.plan, self.options, it).is_none();
+        let counting = run.findings.iter().filter(counts);
+        if let Some(finding) = counting.min_by_key(|it| (it.facts.shortfall.is_none(), it.facts.rank)) {
+            return Some(match &finding.facts.shortfall {
+                Some(shortfall) => shortfall.clause(),
+                None => {
+                    format!("{} ({})", finding.facts.effect.unwrap_or(run.effect(&finding.id)), finding.id)
+                }
+            });
+        }
+        // A rollout may just need still more time for its data.
+        let is_down =
+            self.value != AssumedValue::Data && run.verdict == Verdict::Vacuous && has_lasting_outage(run);
+        is_down.then(|| "slots stayed down".to_owned())
+    }
+
+    fn confirm(&self, changed: &Scenario, happened: String) -> EndFailure {
+        let mut failure = EndFailure { happened, seeds: 1, failed_seeds: 1, is_confirmed: false };
+        let mut confirming = 0;
+        for step in 1..=MOST_FURTHER_SEEDS {
+            let Ok((run, _)) = self.run(changed, step) else { break };
+            failure.seeds += 1;
+            if self.failure(&run).is_some() {
+                failure.failed_seeds += 1;
+                let passes = self.run(self.plan, step).is_ok_and(|(run, _)| self.failure(&run).is_none());
+                confirming += u64::from(passes);
+            }
+            failure.is_confirmed = confirming >= CONFIRMING_SEEDS;
+            if failure.is_confirmed || failure.seeds - failure.failed_seeds >= REFUTING_SEEDS {
+                break;
+            }
+        }
+        // If every seed fails at that end, the one pass is no better evidence for having been lucky with the default too.
+        failure.is_confirmed |= failure.failed_seeds > MOST_FURTHER_SEEDS;
+        failure
+    }
+}
+
+fn has_lasting_outage(run: &Summary) -> bool {
+    run.judgement.doubts.iter().any(|doubt| matches!(doubt, Doubt::LastingOutage(_)))
+}
+
+fn figures(run: &Summary) -> RerunFigures {
+    let durations =
+        run.programs.iter().map(|it| it.ended.map_or(run.sim_ns, |end| end.at_ns) - it.started_ns);
+    RerunFigures {
+        down_ns: run.impact.down_ns(),
+        is_still_down: run.impact.is_still_down() || has_lasting_outage(run),
+        lost_writes: run.losses.len() as u64,
+        lost_keys: run.impact.lost_data().keys,
+        programs_ns: durations.sum(),
+    }
+}

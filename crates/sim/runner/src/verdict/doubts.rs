@@ -1,0 +1,105 @@
+//! Finds the reasons why a run has not tested what its scenario asks for, or has left something broken.
+
+use rcsim_observe::impact::DownCause;
+use rcsim_observe::summary::ProgramRun;
+use rcsim_observe::{Doubt, EventKind, FaultExecution, FaultLedger, LastingOutage, Summary};
+use rcsim_scenario::{FaultTimes, MemberRole, Origin, Scenario};
+use rcsim_world::World;
+
+use super::is_expected;
+use crate::applications::have_missed_faults;
+use crate::expectations::ExpectationResults;
+use crate::options::Options;
+
+/// The doubts about a finished run. `expected` is `None` if code steers the run, whose assertions then say what it is for.
+/// `outage` is the lasting outage, unless an expectation speaks of it.
+pub(crate) fn doubts(
+    run: &Summary,
+    world: &World,
+    options: &Options,
+    expected: Option<&ExpectationResults>,
+    outage: Option<LastingOutage>,
+) -> Vec<Doubt> {
+    let plan = world.scenario();
+    let has_idle_entry = run.faults.iter().any(|fault| fault.must_fire && !fault.fired());
+    let mut all = Vec::from_iter(has_idle_entry.then_some(Doubt::IdleEntry));
+    let Some(expected) = expected else { return all };
+    // The checks after an entry without effect are unreached for that reason.
+    if !has_idle_entry {
+        all.extend(expected.unreached_entry.clone().map(Doubt::UnreachedEntry));
+    }
+    // Among many generated cases, some have clients that happen not to write, for example.
+    let may_be_empty = plan.is_generated() && !plan.clients.is_empty();
+    let is_open = expected.is_inconclusive || (expected.has_empty_test && !may_be_empty);
+    all.extend(is_open.then_some(Doubt::OpenExpectation));
+    // A run that was shortened on purpose may end before its cluster exists.
+    all.extend((options.until_ns.is_none() && lacks_cluster(run)).then_some(Doubt::NoCluster));
+    all.extend(have_missed_faults(world, &run.applications).then_some(Doubt::UntestedPrograms));
+    all.extend(idle_nemesis(plan, run));
+    if !expected.accepts_no_failover {
+        all.extend(missing_failover(plan, run));
+    }
+    // A scenario that expects a finding, or lists its weakness, is about the damage that follows from it.
+    if !run.findings.iter().any(|finding| is_expected(plan, finding)) {
+        all.extend(outage.map(Doubt::LastingOutage));
+    }
+    all
+}
+
+/// Whether the cluster never served, or one of the programs is stuck. A scenario with expectations needs no cluster, because
+/// they may be about single nodes.
+fn lacks_cluster(run: &Summary) -> bool {
+    let is_stuck =
+        |program: &ProgramRun| program.waits_for_cluster(&run.ending) || program.obstacle().is_some();
+    (run.expectations.is_empty() && !run.ending.has_served) || run.programs.iter().any(is_stuck)
+}
+
+/// Each random fault may be without effect, but not all of them. Whether faults have met a user's program is another doubt.
+fn idle_nemesis(plan: &Scenario, run: &Summary) -> Option<Doubt> {
+    let entries = plan.timeline.iter().filter(|entry| entry.checks().is_none());
+    let drawn = entries.zip(&run.faults).filter(|(entry, _)| entry.origin.is_drawn());
+    let ledgers: Vec<&FaultLedger> = drawn.map(|(_, ledger)| ledger).collect();
+    let has_begun = ledgers.iter().any(|it| !it.executions.is_empty());
+    // A generated scenario tests its settings and its clients too.
+    let is_tried = if plan.is_generated() { has_begun } else { ledgers.iter().any(|it| it.fired()) };
+    (!ledgers.is_empty() && !is_tried && !plan.runs_programs()).then_some(Doubt::IdleNemesis { has_begun })
+}
+
+/// The first random fault that should have caused an election, in a run without any.
+fn missing_failover(plan: &Scenario, run: &Summary) -> Option<Doubt> {
+    let has_election =
+        [EventKind::ElectionStarted, EventKind::Promoted].map(|it| run.coverage.contains_key(it.name()));
+    if plan.is_generated() || has_election.contains(&true) {
+        return None;
+    }
+    let is_random =
+        |it: &&FaultLedger| plan.entry(&it.id).is_some_and(|entry| entry.origin == Origin::Nemesis);
+    let mut executions = run.faults.iter().filter(is_random).flat_map(|it| &it.executions);
+    executions.find_map(|fault| unreplaced_master(plan, run, fault))
+}
+
+/// A master that this fault alone took away for longer than a failover takes, although one of its replicas was unharmed.
+fn unreplaced_master(plan: &Scenario, run: &Summary, fault: &FaultExecution) -> Option<Doubt> {
+    let due_ns = fault.start_ns + FaultTimes::of(plan).failover_ms() * 1_000_000;
+    let outage = run.impact.downtimes.iter().find(|it| (fault.start_ns..due_ns).contains(&it.from_ns))?;
+    let shard = outage.shards.first()?;
+    let phase = shard.phases(outage.until_ns).next()?;
+    let master = phase.master?;
+    let master_name = run.names.place(master);
+    let all = run.faults.iter().flat_map(|it| &it.executions);
+    let others = Vec::from_iter(all.filter(|it| it.start_ns < due_ns && !std::ptr::eq(*it, fault)));
+    let is_undisturbed = others.iter().all(|it| it.end_ns.is_some_and(|end_ns| end_ns <= fault.start_ns));
+    // A replica that has restarted, or is cut off with its master, has a good reason not to take over.
+    let is_unharmed = |replica: &String| {
+        let is_hit = |it: &&FaultExecution| it.sides.is_empty() && it.targets.contains(replica);
+        !others.iter().chain([&fault]).any(is_hit)
+            && !fault.sides.iter().any(|side| side.contains(replica) && side.contains(&master_name))
+    };
+    let role = MemberRole::Replica(master_name.clone());
+    let has_replica = plan.cluster.members().iter().any(|it| it.role == role && is_unharmed(&it.name));
+    // If all slots are down at once, it is the clients that are cut off.
+    let is_alone = outage.shards.iter().filter(|it| it.from_ns == shard.from_ns).count() == 1;
+    let is_gone = matches!(phase.cause, DownCause::ProcessDown | DownCause::Paused | DownCause::CutOff);
+    (has_replica && is_alone && is_undisturbed && is_gone && phase.ns.end > due_ns)
+        .then_some(Doubt::NoFailover { master, down_ns: phase.ns.end - phase.ns.start })
+}
