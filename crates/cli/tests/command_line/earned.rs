@@ -45,6 +45,32 @@ fn a_limit_on_lost_writes_needs_a_write() {
 }
 
 #[test]
+fn an_operation_with_a_wrong_command_line_has_tested_nothing() {
+    let reshard = |from: &str, to: &str| {
+        let line = format!(
+            "--cluster reshard n1:6379 --cluster-from {from} --cluster-to {to} --cluster-slots 2 --cluster-yes"
+        );
+        scenario(json!([{ "at": "1s", "cli": line }]), json!([{ "state": "slots-covered" }]))
+    };
+    assert!(ends_with(5, &reshard("n1", "n2"), &[]).stdout.contains("(cli-1) exited"));
+    ends_with(0, &reshard("{id-of:n1}", "{id-of:n2}"), &[]);
+    let mut intended = reshard("n1", "n2");
+    intended["timeline"][0]["exit"] = json!(1);
+    ends_with(0, &intended, &[]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_replica_that_its_master_keeps_refusing_does_not_pass() {
+    let restart = json!([{ "at": "1s", "stop": "n4", "for": "1s" }]);
+    let password = ["--set", "requirepass=pw", "--set", "until=5s"];
+    let plain = scenario(restart.clone(), json!([]));
+    assert!(ends_with(5, &plain, &password).stdout.contains("the syncs of n4 keep failing"));
+    ends_with(0, &plain, &[&password[..], &["--set", "masterauth=pw"]].concat());
+    ends_with(0, &scenario(restart, json!([{ "event": "sync-aborted" }])), &password);
+}
+
+#[test]
 fn a_loss_that_shows_after_the_clients_have_stopped_counts() {
     let timeline = json!([
         { "at": "25s", "partition": [["n1"], ["n4"]], "for": "4s" },

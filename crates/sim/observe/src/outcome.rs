@@ -128,6 +128,11 @@ pub enum Doubt {
         /// How long its slots were down, in ns.
         down_ns: u64,
     },
+    /// `redis-cli --cluster` failed before anything else had happened, so its operation was never tested. This is the index
+    /// in [`Impact::failed_operations`](crate::Impact::failed_operations).
+    FailedOperator(usize),
+    /// This replica has tried to sync again and again, and still has no link to its master, which is running.
+    NeverSynced(Place),
     /// No cluster was formed, or a program that had to form one is stuck.
     NoCluster,
     /// The faults have missed the user's programs.

@@ -38,6 +38,17 @@ fn in_words(doubt: &Doubt, run: &Summary) -> Option<(String, String)> {
             "none of the random faults had an effect".to_owned(),
             "give the nemesis other `faults` or `nodes`, or give its victims something to do",
         ),
+        Doubt::FailedOperator(index) => (
+            crate::failed_operations::in_words(&run.impact.failed_operations[*index], run),
+            "correct its command line by what it has printed; if it is meant to fail, give the entry its `exit`",
+        ),
+        Doubt::NeverSynced(replica) => (
+            format!(
+                "the syncs of {} keep failing, so it cannot replace its master",
+                run.names.place(*replica)
+            ),
+            r#"check `masterauth` and the nodes' versions; if that is intended, expect { "event": "sync-aborted" }"#,
+        ),
         Doubt::NoFailover { master, down_ns } => (
             format!(
                 "a random fault took {} away for {}, and no replica tried to take over, so no failover was tested",

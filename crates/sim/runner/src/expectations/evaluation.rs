@@ -91,7 +91,7 @@ impl TrackedExpectation {
         let (subject, lack) = match &self.spec {
             Expectation::LostAcknowledgedWrites(_) => (
                 Subject::Writes,
-                "no write was acknowledged whose loss rcsim would notice; add a client that writes",
+                "no write was acknowledged whose loss rcsim would notice; add a client that writes, with a workload that is checked for losses",
             ),
             Expectation::StaleReads { .. } => {
                 (Subject::Reads, "no answered read could have been stale; add clients that write and read")

@@ -62,7 +62,9 @@ pub(super) fn obstacle_to_losses(spec: &Expectation, ledger: &WriteLedger) -> Op
     if ledger.best_confirmation().is_some_and(|best| best >= needed) {
         return None;
     }
-    Some("WAIT has confirmed no write for that many replicas; give a client a `wait`")
+    Some(
+        "WAIT has confirmed no write for that many replicas; give a client a `wait`, and its masters that many replicas",
+    )
 }
 
 /// The first timeline entry that never acted although its trigger may have come unseen: its id, and the reason. The
