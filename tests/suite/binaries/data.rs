@@ -75,7 +75,7 @@ fn binary_snapshots_and_files_with_every_type_can_be_read() {
         .join(", ");
     let keys = format!(
         r#""cluster": {{ "replicas": 0, "settings": {{ "appendonly": "yes", "appendfsync": "always" }} }}, "until": "2500ms", "end": "until",
-        "clients": [ {clients} ], "expect": [ {{ "event": "aof-rewritten" }}, {{ "lost-acknowledged-writes": 0 }} ],
+        "clients": [ {clients} ], "expect": [ {{ "longest-outage": {{ "at-least": "100ms" }} }}, {{ "event": "aof-rewritten" }}, {{ "lost-acknowledged-writes": 0 }} ],
         "timeline": [ {{ "at": "1s", "command": {{ "node": "n1", "argv": ["BGREWRITEAOF"] }} }}, {{ "at": "2s", "crash": "n1" }} ]"#
     );
     for path in binaries() {
@@ -92,7 +92,7 @@ fn binary_evictions_are_named_and_are_no_lost_writes_ev_2() {
     let keys = r#""cluster": { "replicas": 0, "settings": { "maxmemory-policy": "allkeys-lru" } }, "until": "2s", "end": "until",
         "clients": [ { "name": "c1", "workload": "counters", "keys": 20, "reads": "0/1" } ],
         "timeline": [ { "at": "1s", "command": { "node": "n1", "argv": ["CONFIG", "SET", "maxmemory", "1"] } } ],
-        "expect": [ { "event": "key-evicted", "node": "n1" }, { "lost-acknowledged-writes": 0 } ]"#;
+        "expect": [ { "longest-outage": { "at-least": "100ms" }, "writes": true }, { "event": "key-evicted", "node": "n1" }, { "lost-acknowledged-writes": 0 } ]"#;
     binaries().iter().for_each(|path| assert_passed(&run(path, keys)));
 }
 
@@ -133,7 +133,8 @@ fn binary_whose_child_is_killed_reports_a_failed_save_like_the_model_rb_3() {
     let keys = r#""cluster": { "masters": 1 }, "process": { "save-per-key": "300ms" }, "until": "1s", "end": "until", "timeline": [
         { "at": "400ms", "command": { "node": "n1", "argv": ["SET", "a", "1"] } },
         { "at": "500ms", "command": { "node": "n1", "argv": ["BGSAVE"] } },
-        { "at": "600ms", "crash": "n1", "child": true } ], "expect": [{ "event": "rdb-save-failed", "count": 1 }]"#;
+        { "at": "600ms", "crash": "n1", "child": true } ], "expect": [{ "event": "rdb-save-failed", "count": 1 },
+        { "longest-outage": { "at-least": "100ms" }, "writes": true }]"#;
     binaries().iter().for_each(|path| assert_passed(&run(path, keys)));
 }
 

@@ -111,7 +111,7 @@ const LASTING_MISCONF: &str = r#""process": { "save-per-key": "100ms" }, "timeli
     { "at": "2050ms", "disk": { "node": "n1", "full": true }, "for": "400ms" },
     { "at": "2100ms", "command": { "node": "n1", "argv": ["SET", "b", "1"] }, "reply": "OK" },
     { "at": "8s", "command": { "node": "n1", "argv": ["SET", "b", "2"] }, "reply": { "error": "MISCONF" } }
-], "expect": [{ "event": "aof-rewritten" }], "until": "9s", "end": "until""#;
+], "expect": [{ "event": "aof-rewritten" }, { "longest-outage": { "at-least": "1s" }, "writes": true }], "until": "9s", "end": "until""#;
 
 #[test]
 #[ignore = "needs server binaries"]

@@ -222,12 +222,12 @@ test("a takeover after the kill plans no shutdown, and a failover in lower case 
 
 test("a changed run keeps its goals, and does not meet them by refusing every write", async () => {
   const scenario = { ...ISOLATED, expect: [{ "lost-acknowledged-writes": { "at-most": 50 } }] };
-  /** @type {[object, RegExp][]} */
-  const changes = [[{ timeout: 2500 }, /^✗.*but the scenario allows 50/], [{ settings: { "min-replicas-to-write": "9" } }, /^✗.*not met: the cluster accepts writes/]];
-  for (const [change, verdict] of changes) {
+  /** @type {[object, RegExp, number][]} */
+  const changes = [[{ timeout: 2500 }, /^✗.*but the scenario allows 50/, 1], [{ settings: { "min-replicas-to-write": "9" } }, /inconclusive: slots still accept no writes/, 2]];
+  for (const [change, verdict, unmet] of changes) {
     const { page } = await open({ scenario, ...change });
     assert.match(await page.locator("#verdict").innerText(), verdict);
-    assert.equal(await page.locator(".goals .bad").count(), 1);
+    assert.equal(await page.locator(".goals .bad").count(), unmet);
     await page.close();
   }
 });
