@@ -71,6 +71,14 @@ fn a_replica_that_its_master_keeps_refusing_does_not_pass() {
 }
 
 #[test]
+#[ignore = "slow"]
+fn a_drill_does_not_expect_all_views_to_agree_while_the_ends_of_a_move_are_cut_apart() {
+    let search = ["explore", "--seed", "114700736", "--seeds", "1", "--set", "cluster.version=valkey-8.1"];
+    let ended = crate::binary::rcsim(&search);
+    assert_eq!(ended.code, 0, "{}", ended.stdout);
+}
+
+#[test]
 fn a_loss_that_shows_after_the_clients_have_stopped_counts() {
     let timeline = json!([
         { "at": "25s", "partition": [["n1"], ["n4"]], "for": "4s" },

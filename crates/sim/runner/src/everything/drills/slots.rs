@@ -12,7 +12,7 @@ use super::steps::{
     PORT, REPLY_MS, demand, demand_error, demand_in_session, demand_late_error, demand_of_all, demand_ok,
     demand_redirection, heal, restart_at_once, separate, settle, wait_until,
 };
-use crate::everything::actions::{LinkFault, equals, event, host, is_master, owns, pause};
+use crate::everything::actions::{LinkFault, equals, event, host, is_master, pause};
 use crate::everything::script::Script;
 
 const MIGRATE_TIMEOUT_MS: u64 = 200;
@@ -144,7 +144,9 @@ pub(super) fn move_slot(script: &mut Script<'_, '_>, model: &mut Model) {
         wait_until(script, event("slots-moved", Some(source), None));
         script.mark();
         script.wait(REPLY_MS);
-        script.check(vec![owns(target, open.number)]);
+        // Other views may not agree yet: a claim that the source sent before it knew can still win the slot back there.
+        let read = format!("GET {}", counter(script, slot));
+        demand_error(script, source, &read, &format!("MOVED {} ", open.number));
         heal(script);
         open.assign(script, model, &[source]);
     } else {
