@@ -1,4 +1,4 @@
-"""Shows its secrets in each way that a program can: in its output, its keys, its values, an error reply and a failure."""
+"""Shows its secrets in each way that a program can: in its output, keys, values, an error reply and a failure."""
 
 import os
 import sys
@@ -12,6 +12,7 @@ def forms(secret: str) -> list[str]:
 
 
 def shows() -> None:
+    """Uses a variable, the value of an option and the password of a URL."""
     password = sys.argv[sys.argv.index("--password") + 1]
     in_url = sys.argv[-1].split(":")[2].split("@")[0]
     shown = forms(os.environ["TOKEN"]) + forms(password) + forms(in_url)
