@@ -79,6 +79,17 @@ fn a_drill_does_not_expect_all_views_to_agree_while_the_ends_of_a_move_are_cut_a
 }
 
 #[test]
+#[ignore = "slow"]
+fn a_generated_scenario_may_end_in_an_outage_but_not_miss_an_expectation() {
+    let dead_shard = json!([{ "at": "1s", "crash": ["n1", "n4"] }]);
+    let generated = ["--set", "generated=true"];
+    let silent = scenario(dead_shard.clone(), json!([]));
+    ends_with(5, &silent, &[]);
+    ends_with(0, &silent, &generated);
+    ends_with(1, &scenario(dead_shard, json!([{ "longest-outage": "5s" }])), &generated);
+}
+
+#[test]
 fn a_loss_that_shows_after_the_clients_have_stopped_counts() {
     let timeline = json!([
         { "at": "25s", "partition": [["n1"], ["n4"]], "for": "4s" },

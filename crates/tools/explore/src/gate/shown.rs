@@ -45,7 +45,8 @@ impl Shown {
         let losses = run.losses.iter().map(|loss| Mark::Loss(loss.cause.word().to_owned()));
         let unjudged = figures.unjudged.iter().map(|id| Mark::Unjudged(id_across_plans(id, plan)));
         let of_reply = |it: &Finding| Some((Mark::of_reply(it.facts.entry.as_ref()?), it.text.clone()));
-        let replies = run.findings.iter().filter_map(of_reply).filter(|_| !plan.has_only_drawn_entries());
+        let findings = if plan.has_only_drawn_entries() { &[] } else { &run.findings[..] };
+        let replies = findings.iter().filter_map(of_reply);
         let unobserved = report.unjudged_invariants.iter().chain(&report.unjudged_expectations);
         let reasons = unobserved.map(|it| (id_across_plans(&it.id, plan), it.reason.clone()));
         Shown {
