@@ -7,7 +7,7 @@ use rcsim_protocol::Version;
 use rcsim_runner::Options;
 
 const OLD: [Version; 1] = [Version::Redis70];
-const REDIS: [Version; 3] = [Version::Redis70, Version::Redis74, Version::Redis8];
+const REDIS: [Version; 4] = [Version::Redis70, Version::Redis72, Version::Redis74, Version::Redis8];
 const VALKEY: [Version; 3] = [Version::Valkey81, Version::Valkey90, Version::Valkey91];
 
 /// Runs a scenario with nodes of this version; `rest` is what the scenario says beside its cluster.

@@ -108,7 +108,12 @@ impl fmt::Display for Failure {
         }
         let reproduction = self.command.clone();
         let binaries = self.servers.report.clone();
-        let about = RunInfo { reproduction, binaries, ..RunInfo::default() };
+        let models = &self.summary.circumstances;
+        let version = binaries.is_empty().then(|| ("version".to_owned(), models.versions.clone()));
+        let profiles =
+            (!models.profiles.is_empty()).then(|| ("profiles".to_owned(), models.profiles.join(", ")));
+        let options = version.into_iter().chain(profiles).collect();
+        let about = RunInfo { options, reproduction, binaries, ..RunInfo::default() };
         if let Some(assertion) = &self.assertion {
             write!(formatter, "{assertion}\n\n")?;
         }

@@ -51,6 +51,6 @@ pub use rcsim_scenario::{
     LessonStep, LivenessProbe, LogMoment, LostWrites, Member, MemberRole, MessageAim, Moment, Nemesis,
     NemesisFault, NetworkSpec, NodeOverride, NodeRole, OpenQuote, Origin, OutageLimits, Ppm, Predecessor,
     ProbeCheck, ProcessSpec, ProgramSpec, PublishedPort, QuantityError, Question, ReplyPattern,
-    RequestFilter, RequestMoment, RestartChange, RunEnd, Script, ScriptError, Session, Severity, ShardData,
-    Shift, Size, SlotRange, SlotRef, SpanBounds, Variable, Vocabulary, Wire, Zones,
+    RequestFilter, RequestMoment, RestartChange, RestartPolicy, RunEnd, Script, ScriptError, Session,
+    Severity, ShardData, Shift, Size, SlotRange, SlotRef, SpanBounds, Variable, Vocabulary, Wire, Zones,
 };

@@ -8,7 +8,7 @@ use super::{generator, list, text};
 
 /// Reasons, each with paths. A path includes all below it. The keys that every entry has are `timeline.KEY`.
 const NOT_DRAWN: &[(&str, &str)] = &[
-    ("it changes nothing in a run", "$schema format description lesson log exercise wire timeline.origin"),
+    ("it changes nothing in a run", "$schema format description lesson log exercise wire timeline.origin cluster.releases"),
     (
         "it decides the verdict, and no figure of the closing lines",
         "expect known-weaknesses generated timeline.check timeline.command.reply timeline.cli.exit timeline.cli.prints
@@ -30,6 +30,7 @@ const NOT_DRAWN: &[(&str, &str)] = &[
         "the oracle knows the nodes by their default names, slots and roles",
         "cluster.masters cluster.replicas cluster.names cluster.nodes",
     ),
+    ("it matters only with a restart policy, which needs `cluster.nodes`", "timeline.crash.container"),
     (
         "the client is the instrument: each request must show one master at one moment, and each read all lost writes",
         "clients.profile clients.pacing clients.burst clients.prefix clients.spread clients.group clients.reads

@@ -15,11 +15,15 @@ use rcsim_scenario::Entry;
 /// Checks a run that has kept all records and its operations. `scenario` is its plan, with all faults in the timeline.
 pub(super) fn check(scenario: &Scenario, run: &Summary) -> Result<(), String> {
     // An application has no history.
-    run.losses.iter().filter(|loss| run.application(loss.client).is_none()).try_for_each(|loss| {
-        LostWrite::find(scenario, run, loss).and_then(|write| write.confirm()).map_err(|objection| {
-            format!("the report says \"{}\", but {objection}: {loss:?}", loss.cause.sentence())
+    run.losses
+        .iter()
+        .chain(&run.late_writes)
+        .filter(|loss| run.application(loss.client).is_none())
+        .try_for_each(|loss| {
+            LostWrite::find(scenario, run, loss).and_then(|write| write.confirm()).map_err(|objection| {
+                format!("the report says \"{}\", but {objection}: {loss:?}", loss.cause.sentence())
+            })
         })
-    })
 }
 
 /// The error is a clause that contradicts the cause.

@@ -226,3 +226,14 @@ fn binary_master_without_replicas_has_no_replication_offset() {
     reply(&mut cluster, "n1", "SET a b");
     assert!(reply(&mut cluster, "n1", "INFO replication").contains("master_repl_offset:0"));
 }
+
+#[test]
+#[ignore = "needs server binaries"]
+fn a_binary_gets_a_setting_that_the_model_does_not_see() {
+    let text = r#"{ "name": "x", "cluster": { "settings": { "binary:cluster-node-timeout": "4321" } }, "until": "1s",
+        "timeline": [{ "at": "0s", "cli": "-h n1 CONFIG GET cluster-node-timeout" }] }"#;
+    let scenario = rcsim::parse(text).unwrap();
+    let on_binary = binaries::run(&scenario, &Options::seeded(1), &first_binary()).unwrap().summary;
+    assert!(on_binary.programs[0].shown().contains("4321"));
+    assert!(rcsim_runner::run(&scenario, &Options::seeded(1)).programs[0].shown().contains("15000"));
+}

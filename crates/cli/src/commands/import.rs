@@ -15,7 +15,13 @@ pub(crate) fn import(kind: &ImportKind, terminal: &Terminal) -> Result<Exit, Com
             let out = out.open()?;
             let name = file.clone().unwrap_or_else(|| ".".to_owned());
             let source = match Path::new(&name).is_dir() {
-                true => ScenarioSource { name, text: String::new(), imported: None, defaults: Vec::new() },
+                true => ScenarioSource {
+                    name,
+                    text: String::new(),
+                    imported: None,
+                    defaults: Vec::new(),
+                    has_binaries: false,
+                },
                 false => source::find_file(Path::new(&name))?,
             };
             (of_compose_file(&source, compose, terminal)?, out)

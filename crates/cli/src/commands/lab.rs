@@ -34,6 +34,7 @@ pub(crate) fn lab(arguments: &LabArguments, terminal: &Terminal) -> Result<Exit,
             text: FIRST.1.to_owned(),
             imported: None,
             defaults: Vec::new(),
+            has_binaries: false,
         },
     };
     let (mut scenario, seed) = source::scenario(&source, &arguments.common, terminal)?;

@@ -177,7 +177,13 @@ fn print_last_notes(gateway: &mut Gateway, output: &mut Output) {
 /// The default cluster as a scenario, so that `--set` can change it.
 fn default() -> ScenarioSource {
     let text = rcsim_gateway::default_cluster().to_json();
-    ScenarioSource { name: "the default".to_owned(), text, imported: None, defaults: Vec::new() }
+    ScenarioSource {
+        name: "the default".to_owned(),
+        text,
+        imported: None,
+        defaults: Vec::new(),
+        has_binaries: false,
+    }
 }
 
 /// The addresses of the nodes, and how to use them.

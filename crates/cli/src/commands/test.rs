@@ -318,6 +318,7 @@ fn default_source() -> ScenarioSource {
         text: text.to_string(),
         imported: None,
         defaults: Vec::new(),
+        has_binaries: false,
     }
 }
 

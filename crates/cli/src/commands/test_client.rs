@@ -123,8 +123,13 @@ fn note_unused_situations(arguments: &TestClientArguments, results: &Results, te
 /// The suite's cluster with the changes of `--set`, and its seed.
 fn cluster(arguments: &TestClientArguments, terminal: &Terminal) -> Result<(Scenario, u64), CommandError> {
     let text = rcsim_client_suite::default_cluster().to_json();
-    let source =
-        ScenarioSource { name: "the suite's cluster".to_owned(), text, imported: None, defaults: Vec::new() };
+    let source = ScenarioSource {
+        name: "the suite's cluster".to_owned(),
+        text,
+        imported: None,
+        defaults: Vec::new(),
+        has_binaries: false,
+    };
     let changes = ScenarioArguments { set: arguments.set.clone(), ..ScenarioArguments::default() };
     source::scenario_with(&source, &changes, &rcsim_runner::vocabulary(), terminal)
 }

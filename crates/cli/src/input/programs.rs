@@ -24,17 +24,18 @@ type RunOptions<'a> = (&'a ScenarioArguments, &'a ServerArguments, &'a ProgramAr
 /// the cluster.
 pub(crate) fn find_source(
     name: Option<&str>,
-    options @ (common, _, program): RunOptions<'_>,
+    options @ (common, servers, program): RunOptions<'_>,
     terminal: &Terminal,
 ) -> Result<ScenarioSource, CommandError> {
+    let find = || Ok(ScenarioSource { has_binaries: !servers.choices.is_empty(), ..source::find(name)? });
     if program.words.is_empty() {
-        return source::find(name);
+        return find();
     }
     if name.is_none() {
         return default_faults::without_file(options, terminal);
     }
     let compose = ComposeFileArguments { needs_standalone_servers: true, ..common.compose.clone() };
-    let mut source = source::readable(source::find(name)?, &compose, terminal)?;
+    let mut source = source::readable(find()?, &compose, terminal)?;
     local_cluster::wait_for_compose(&mut source, common, terminal)?;
     if program.default_faults { default_faults::added_to(source, options, terminal) } else { Ok(source) }
 }

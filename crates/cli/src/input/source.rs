@@ -37,6 +37,8 @@ pub(crate) struct ScenarioSource {
     pub(crate) imported: Option<ImportedFile>,
     /// Values of `--set` that rcsim has chosen for a program. The user's own come after them.
     pub(crate) defaults: Vec<(String, String)>,
+    /// Whether the command runs it with server binaries.
+    pub(crate) has_binaries: bool,
 }
 
 /// What a scenario does not say of the file that it was made of.
@@ -77,6 +79,7 @@ pub(crate) fn find(name: Option<&str>) -> Result<ScenarioSource, CommandError> {
             text: text.to_owned(),
             imported: None,
             defaults: Vec::new(),
+            has_binaries: false,
         });
     }
     if library::find(wanted).is_none() {
@@ -86,6 +89,7 @@ pub(crate) fn find(name: Option<&str>) -> Result<ScenarioSource, CommandError> {
                 text: String::new(),
                 imported: None,
                 defaults: Vec::new(),
+                has_binaries: false,
             });
         }
         let with_extension = format!("{wanted}.json");
@@ -117,6 +121,7 @@ pub(crate) fn embedded(name: &str) -> ScenarioSource {
         text: found.text.to_owned(),
         imported: None,
         defaults: Vec::new(),
+        has_binaries: false,
     }
 }
 
@@ -130,7 +135,13 @@ fn standard_input() -> Result<ScenarioSource, CommandError> {
     let read = read_limited(std::io::stdin()).map_err(|error| error.to_string());
     let text = read.and_then(|bytes| text::exact(&bytes));
     let text = text.map_err(|error| CommandError::Message(format!("cannot read standard input: {error}")))?;
-    Ok(ScenarioSource { name: "<stdin>".to_owned(), text, imported: None, defaults: Vec::new() })
+    Ok(ScenarioSource {
+        name: "<stdin>".to_owned(),
+        text,
+        imported: None,
+        defaults: Vec::new(),
+        has_binaries: false,
+    })
 }
 
 /// The name for a command that repeats the run. The pipe of a process substitution, `<(…)`, no longer exists then, so
@@ -154,6 +165,7 @@ pub(crate) fn read(path: &Path) -> Result<ScenarioSource, CommandError> {
             text,
             imported: None,
             defaults: Vec::new(),
+            has_binaries: false,
         }),
         Err(error) => Err(CommandError::Message(format!("cannot read {name}: {error}"))),
     }
@@ -287,6 +299,7 @@ pub(crate) fn diagnosed(
     vocabulary: &Vocabulary<'_>,
     overrides: &[(&str, &str)],
 ) -> (Option<Scenario>, Diagnostics) {
+    let vocabulary = &Vocabulary { has_binaries: source.has_binaries, ..*vocabulary };
     let files = FilesBeside(Path::new(&source.name).with_file_name(""));
     let (scenario, mut diagnostics) =
         rcsim_scenario::check_with_files(&source.text, &source.name, vocabulary, overrides, Some(&files));
@@ -391,6 +404,7 @@ mod tests {
             text: text.to_owned(),
             imported: None,
             defaults: Vec::new(),
+            has_binaries: false,
         };
         let (scenario, errors) = diagnosed(&source, &rcsim_runner::vocabulary(), &[]);
         assert!(scenario.is_none() && errors.to_string().contains("did you mean tied-sort?"), "{errors}");

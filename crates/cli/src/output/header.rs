@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use rcsim_observe::BinaryReport;
 use rcsim_protocol::phrases::counted;
-use rcsim_protocol::{RuleSet, Settings, Version};
+use rcsim_protocol::{RuleSet, Settings};
 use rcsim_scenario::{Cluster, Distribution, MemberRole, NetworkSpec, Pacing, RunEnd, Scenario, Span};
 
 /// Up to this number of replicas, their names are listed with their masters.
@@ -22,26 +22,27 @@ pub(crate) fn options(
         ("scenario", format!("{} ({from})", scenario.name)),
         ("seed", seed.to_string()),
         ("cluster", cluster(&scenario.cluster)),
+        ("version", scenario.versions_in_words()),
         ("network", network(&scenario.network)),
         ("until", end(scenario, until)),
     ];
-    if has_other_version(&scenario.cluster) {
-        rows.insert(4, ("version", version(&scenario.cluster)));
-    }
     if !scenario.cluster.is_faithful() {
         rows.insert(4, ("without", without(&scenario.cluster)));
     }
     if !scenario.clients.is_empty() {
-        let clients = scenario.clients.iter().map(|client| match client.pacing {
-            Pacing::Closed => format!("{} sends requests as fast as replies come", client.name),
-            Pacing::Paced | Pacing::Open => format!("{} sends requests at {}", client.name, client.rate),
+        let clients = scenario.clients.iter().map(|client| {
+            let pace = match client.pacing {
+                Pacing::Closed => "as fast as replies come".to_owned(),
+                Pacing::Steady | Pacing::Paced | Pacing::Open => format!("at {}", client.rate),
+            };
+            format!("{} sends requests {pace} with the profile {}", client.name, client.profile.in_words())
         });
         rows.insert(rows.len() - 1, ("clients", clients.collect::<Vec<_>>().join(", ")));
     }
     rows.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()
 }
 
-/// The same in one line, for a short report. The version is named if the model ran and is not the default one.
+/// The same in one line, for a short report. The version is named if the model ran.
 pub(crate) fn heading(scenario: &Scenario, seed: u64, is_model: bool) -> String {
     let cluster = &scenario.cluster;
     let mut parts = vec![nodes(cluster)];
@@ -49,17 +50,12 @@ pub(crate) fn heading(scenario: &Scenario, seed: u64, is_model: bool) -> String 
     if !cluster.is_absent() {
         parts.extend(timeout_ms.map(|ms| format!("node timeout {}", Span::from_millis(ms))));
     }
-    if is_model && has_other_version(cluster) {
-        parts.push(version(cluster));
-    }
+    parts.extend(is_model.then(|| scenario.versions_in_words()));
+    parts.extend(scenario.profiles_in_words());
     if !cluster.is_faithful() {
         parts.push(format!("without {}", without(cluster)));
     }
     format!("{}, seed {seed}, rcsim {}: {}", scenario.name, env!("CARGO_PKG_VERSION"), parts.join(", "))
-}
-
-fn has_other_version(cluster: &Cluster) -> bool {
-    cluster.version != Version::default() || cluster.nodes.iter().any(|node| node.version.is_some())
 }
 
 fn end(scenario: &Scenario, until: Option<Span>) -> String {
@@ -86,14 +82,6 @@ pub(crate) fn add_binaries(options: &mut Vec<(String, String)>, report: &BinaryR
         models => servers.push(format!("the model on {models} of {node_count} nodes")),
     }
     options.insert(4, ("servers".to_owned(), servers.join("; ")));
-}
-
-/// The servers that the nodes are: all, and single ones.
-fn version(cluster: &Cluster) -> String {
-    let some = cluster.nodes.iter().filter_map(|node| {
-        Some(format!("{} on {}", node.version.map(|_| cluster.version_of(&node.name))?, node.name))
-    });
-    [cluster.version.to_string()].into_iter().chain(some).collect::<Vec<_>>().join("; ")
 }
 
 /// The rules that are switched off: on all nodes, and on single nodes.

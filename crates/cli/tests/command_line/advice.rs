@@ -54,7 +54,7 @@ fn confirmed_advice(scenario: &str, options: &[&str]) -> [Vec<String>; 2] {
 #[ignore = "slow"]
 fn min_replicas_is_advised_against_a_partition_but_not_against_a_pause() {
     let min_replicas = "min-replicas-to-write=1 min-replicas-max-lag=1".to_owned();
-    let client = json!({ "name": "app", "profile": "ioredis", "workload": "lists", "reads": "0%", "rate": "20/s", "concurrency": 200, "near": "n1" });
+    let client = json!({ "name": "app", "profile": "node-redis", "workload": "lists", "reads": "0%", "rate": "20/s", "concurrency": 200, "near": "n1" });
     let paused = scenario(json!({ "at": "3s", "pause": "n1", "for": "8s" }), client.clone());
     assert_eq!(confirmed_advice(&paused, &[]), [["clients.app.wait.replicas=1"], [&min_replicas]]);
     let text = run_text(&paused, &["-v"]).stdout;

@@ -91,9 +91,9 @@ fn a_failing_seed_has_its_cause_and_each_fact_once() {
     let ended = run_text(RANDOM_FAULTS, &["--seed", "7"]);
     let report = &ended.stdout;
     let line =
-        "verdict: violated (exit code 1): 65 acknowledged writes were lost, but the scenario allows none";
+        "verdict: violated (exit code 1): 80 acknowledged writes were lost, but the scenario allows none";
     assert_eq!(verdict(&ended), line);
-    assert_eq!(report.matches("65 acknowledged").count(), 1, "{report}");
+    assert_eq!(report.matches("80 acknowledged").count(), 1, "{report}");
     assert_matches(report, r"(?s)n3 +is killed.*suspects that n3.*n3 +is restarted.*n6 +replicates from n3");
     assert!(!report.contains("nemesis-1") && report.contains("4 other faults are not shown"), "{report}");
     assert_matches(&ended.row("cause"), "n3 came back empty.*before any failover; its replica n6");

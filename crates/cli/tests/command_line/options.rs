@@ -34,9 +34,9 @@ fn situations_are_listed_as_json() {
 fn a_release_without_a_model_runs_under_the_name_of_its_stand_in() {
     let folder = folder_with_scenario("stand-in");
     for line in ["run my.json --set version=", "compare my.json --seeds 1 -q --format json --vary version="] {
-        let ended = bash(&folder, &format!("rcsim {line}redis-7.2"), 0);
-        assert!(ended.stderr.contains("no model of redis-7.2: simulated nodes behave like Redis 7.4.7"));
-        assert!(ended.stdout.contains("7.4"), "{}", ended.stdout);
+        let ended = bash(&folder, &format!("rcsim {line}valkey-9.2"), 0);
+        assert!(ended.stderr.contains("no model of valkey-9.2: simulated nodes behave like Valkey 9.1.0"));
+        assert!(ended.stdout.contains("9.1"), "{}", ended.stdout);
     }
 }
 

@@ -18,10 +18,12 @@ const CRASH: &str = r#"{
 }"#;
 
 /// The keys of the JSON object, in order, because scripts depend on them.
-const KEYS: [&str; 25] = [
+const KEYS: [&str; 28] = [
     "format",
     "scenario",
     "seed",
+    "version",
+    "profiles",
     "verdict",
     "exit",
     "fingerprint",
@@ -35,6 +37,7 @@ const KEYS: [&str; 25] = [
     "coverage",
     "clients",
     "losses",
+    "late_writes",
     "history",
     "failovers",
     "nodes",

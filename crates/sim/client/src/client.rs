@@ -1,18 +1,15 @@
 //! A cluster-aware client, which executes operations.
 //!
 //! - It fetches a slot map from the first seed node that has one, and then starts to work.
-//! - It sends each operation to the owner of the key's slot, over one connection per node. If the owner is unknown,
-//!   any node will redirect it. Reads may go to a replica (READONLY).
+//! - It sends each operation to the owner of the key's slot. If the owner is unknown, any node will redirect it. Reads
+//!   may go to a replica (READONLY).
 //! - A password is sent first on every connection. If it is refused, the commands that waited for the connection
 //!   fail.
-//! - It follows MOVED at once, and ASK once, after sending ASKING.
-//! - After temporary errors, broken connections and timeouts it pauses and retries, up to a limit. Unless its policy
-//!   allows more, it retries a write only if the write certainly had no effect: there was an error reply, or it was
-//!   never sent. A write that was sent but not answered ends with an unknown outcome.
-//! - [`Policy`](crate::Policy) decides how these events affect the slot map, how often it retries and how long it
-//!   waits.
-//! - Operations start at a steady rate. If too many are in progress, a due operation starts when another one ends. A
-//!   closed loop does not catch up on the lost time.
+//! - After redirections, errors, broken connections and timeouts it does what its [`Library`](crate::Library) does.
+//!   Unless its [`Policy`](crate::Policy) allows more, it retries a write only if the write certainly had no effect:
+//!   there was an error reply, or it was never sent. A write that was sent but not answered ends with an unknown outcome.
+//! - Operations start at a steady rate. If their number is limited and too many are in progress, a due operation starts
+//!   when another one ends. A closed loop does not catch up on the lost time.
 //!
 //! The client never sees the true state of a node. Time and random numbers are arguments.
 
@@ -20,6 +17,7 @@ mod attempts;
 mod authentication;
 mod pacing;
 mod redirections;
+mod setbacks;
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -28,15 +26,16 @@ use rcsim_observe::{Operation, OperationOutcome};
 use rcsim_protocol::{Command, Reply, Slot};
 
 use crate::error_reply::ErrorReply;
-use crate::exchange::{ClientEffect, ClientEffects, ClientEvent, ConnectionEnd, FailureReason};
+use crate::exchange::{ClientEffect, ClientEffects, ClientEvent, FailureReason};
+use crate::libraries::Setback;
 use crate::planned_operation::{self, GROUP_EXISTS};
-use crate::policy::{MapSource, Moved, ReadFrom};
-use crate::pool::{ConnectionTarget, PendingRequest, Pool};
+use crate::policy::{MapSource, ReadFrom};
+use crate::pool::{Admission, ConnectionTarget, Lane, OpenConnection, Pool, Purpose, Request, Ticket};
 use crate::refresh::Refresh;
 use crate::setup::ClientSetup;
 use crate::slot_map::SlotMap;
-use crate::workload::Workload;
-use attempts::{Attempt, Attempts};
+use crate::workload::{BLOCK_MS, Workload};
+use attempts::{Attempt, Attempts, Timer};
 use pacing::Pacing;
 use redirections::Answer;
 
@@ -49,12 +48,14 @@ pub struct Client {
     refresh: Refresh,
     workload: Workload,
     attempts: Attempts,
+    /// The operations that continue when the present refresh has ended.
+    awaiting_map: Vec<Ticket>,
     pacing: Pacing,
     /// When the requested wake-ups are due, in ns, the earliest last.
     wakes_ns: Vec<u64>,
     /// How many slots MOVED corrected since the last map.
     corrections: u32,
-    /// The node that replied last. A client without a map sends the next operation there.
+    /// The node that the last MOVED has named. A client without a map sends the next operation there.
     current: Option<SocketAddr>,
     /// The connection on which the last reply has accepted an ASKING, or has kept it in force.
     asking_on: Option<u32>,
@@ -78,6 +79,7 @@ impl Client {
             refresh: Refresh::new(&setup.policy),
             workload: Workload::new(setup.index, &setup.load),
             attempts: Attempts::default(),
+            awaiting_map: Vec::new(),
             pacing: Pacing::default(),
             wakes_ns: Vec::new(),
             corrections: 0,
@@ -130,16 +132,19 @@ impl Client {
         match input {
             ClientEvent::Start => self.begin(turn),
             ClientEvent::Wake => (),
-            ClientEvent::Connected(conn) => self.pool.connected(conn, now_ns, turn.effects),
+            ClientEvent::Connected(conn) => {
+                if self.pool.connected(conn, now_ns, turn.effects) {
+                    self.open(conn, turn);
+                }
+            }
             ClientEvent::Closed(conn, end) => self.lose(conn, Some(end), turn),
             ClientEvent::Reply(conn, reply) => self.answered(conn, &reply, turn),
         }
-        while let Some(conn) = self.pool.overdue(now_ns) {
-            turn.effects.push(ClientEffect::Close { conn });
-            self.lose(conn, None, turn);
+        while let Some(overdue) = self.pool.overdue(now_ns, turn.effects) {
+            self.handle_overdue(overdue, turn);
         }
-        while let Some(number) = self.attempts.resumed(now_ns) {
-            self.resume(number, turn);
+        while let Some((ticket, timer)) = self.attempts.due_timer(now_ns) {
+            self.handle_timer(ticket, timer, turn);
         }
         self.start_due(turn);
         self.fetch_map_if_due(turn);
@@ -150,32 +155,35 @@ impl Client {
         self.pacing.begin(turn.now_ns);
         match self.setup.policy.map {
             MapSource::Redirections => self.start_working(turn),
-            MapSource::Slots | MapSource::Shards => self.refresh.want(),
+            MapSource::Slots | MapSource::Nodes => self.refresh.want(turn.now_ns),
         }
     }
 
     // ---- what comes in ----------------------------------------------------------------------------------------
 
     fn answered(&mut self, conn: u32, reply: &Reply, turn: &mut ClientContext<'_, impl ClientEffects>) {
-        let Some((peer, request)) = self.pool.answered(conn) else { return };
+        let Some((connection, peer, purpose)) = self.pool.answered(conn) else { return };
         let is_asking = self.asking_on.take() == Some(conn);
-        match request {
-            PendingRequest::AuthCommand => self.authenticated(conn, reply, turn),
+        if purpose != Purpose::AuthCommand {
+            self.release(connection, turn);
+        }
+        match purpose {
+            Purpose::AuthCommand => self.authenticated(conn, reply, turn),
             // The other prefix is READONLY, which is sent only on connections for reads from replicas.
-            PendingRequest::Prefix => self.asking_on = (!peer.readonly && !reply.is_error()).then_some(conn),
-            PendingRequest::Map => {
+            Purpose::Prefix => self.asking_on = (!peer.readonly && !reply.is_error()).then_some(conn),
+            Purpose::Request(Request::Map) => {
                 let map = match self.setup.policy.map {
-                    MapSource::Shards => SlotMap::parse_shards(reply, peer.address),
+                    MapSource::Nodes => SlotMap::parse_nodes(reply, peer.address),
                     MapSource::Slots | MapSource::Redirections => SlotMap::parse(reply, peer.address),
                 };
                 self.learn_map(map, reply, turn);
             }
-            PendingRequest::Operation(number) => {
+            Purpose::Request(Request::Operation(ticket)) => {
                 if is_asking || reply.is_error() {
-                    let answer = Answer { conn, number, reply, is_asking };
+                    let answer = Answer { conn, ticket, reply, is_asking };
                     self.report_redirection(answer, turn.effects);
                 }
-                self.operation_answered(number, peer.address, reply, turn);
+                self.operation_answered(ticket, peer.address, reply, turn);
             }
         }
     }
@@ -197,26 +205,46 @@ impl Client {
         self.map = map;
         self.corrections = 0;
         self.refresh.succeeded(turn.now_ns);
+        self.end_wait_for_map(turn.now_ns);
+        self.leave_removed_nodes(turn.now_ns);
         self.start_working(turn);
+    }
+
+    fn leave_removed_nodes(&mut self, now_ns: u64) {
+        let includes_demoted = self.setup.policy.removal.is_some_and(|removal| removal.includes_demoted);
+        let masters = includes_demoted.then(|| self.map.masters());
+        let is_gone = |peer: ConnectionTarget| match &masters {
+            Some(masters) if !peer.readonly => !masters.contains(&peer.address),
+            _ => !self.map.nodes().contains(&peer.address),
+        };
+        self.pool.remove_nodes(&is_gone, now_ns);
+    }
+
+    fn end_wait_for_map(&mut self, now_ns: u64) {
+        for ticket in self.awaiting_map.drain(..) {
+            self.attempts.set_timer(ticket, Timer::Resume, now_ns);
+        }
     }
 
     fn map_failed(&mut self, why: &str, now_ns: u64) {
         self.pacing.wait_for_map(why, now_ns);
         let known = self.map.nodes();
         let others = self.setup.seeds.iter().filter(|seed| !known.contains(seed)).count();
-        self.refresh.failed(now_ns, known.len() + others);
+        if self.refresh.failed(now_ns, known.len() + others) {
+            self.end_wait_for_map(now_ns);
+        }
     }
 
     /// Handles one reply of an operation. The operation is evaluated when all replies have arrived. The first error
     /// counts, because all later commands went the same way.
     fn operation_answered(
         &mut self,
-        number: u32,
+        ticket: Ticket,
         from: SocketAddr,
         reply: &Reply,
         turn: &mut ClientContext<'_, impl ClientEffects>,
     ) {
-        let Some(attempt) = self.attempts.get_mut(number) else { return };
+        let Some(attempt) = self.attempts.get_mut(ticket) else { return };
         let index = attempt.replies;
         attempt.replies += 1;
         attempt.answered_by = Some(from);
@@ -225,7 +253,7 @@ impl Client {
                 attempt.replicas = u32::try_from(*replicas).ok();
             }
             Reply::Error(text) if !attempt.plan.is_wait(index) && !text.starts_with(GROUP_EXISTS) => {
-                attempt.refusal.get_or_insert_with(|| ErrorReply::read(text, &self.setup.policy, from));
+                attempt.refusal.get_or_insert_with(|| ErrorReply::read(text, from));
             }
             reply if attempt.plan.is_decisive(index) => {
                 attempt.outcome = Some(planned_operation::outcome(&attempt.plan.kind, reply));
@@ -236,154 +264,54 @@ impl Client {
         if attempt.replies < attempt.plan.reply_count() {
             return;
         }
+        attempt.is_sent = false;
         let refusal = attempt.refusal.take();
         let outcome = attempt.outcome.take();
         match (refusal, outcome) {
-            (Some(refusal), _) => self.refused(number, refusal, turn),
-            (None, Some(outcome)) => self.finish(number, outcome, turn),
-            (None, None) => self.finish(number, OperationOutcome::Failed("no outcome".into()), turn),
-        }
-    }
-
-    fn refused(
-        &mut self,
-        number: u32,
-        refusal: ErrorReply,
-        turn: &mut ClientContext<'_, impl ClientEffects>,
-    ) {
-        match refusal {
-            ErrorReply::Moved(slot, owner) => {
-                self.moved(slot, owner);
-                self.redirect(number, owner, false, turn);
-            }
-            ErrorReply::Ask(to) => self.redirect(number, to, true, turn),
-            ErrorReply::TryAgain(why) => self.repeat_as_redirection(number, &why, turn.now_ns),
-            ErrorReply::Temporary(why) => {
-                self.failure(turn.now_ns);
-                self.try_again_later(number, &why, turn);
-            }
-            ErrorReply::Permanent(why) => self.finish(number, OperationOutcome::Failed(why), turn),
-        }
-    }
-
-    fn moved(&mut self, slot: Slot, owner: SocketAddr) {
-        self.current = Some(owner);
-        match self.setup.policy.moved {
-            Moved::Correct { map_every } => {
-                self.map.set_owner(slot, owner);
-                self.corrections += 1;
-                if self.corrections >= map_every {
-                    self.refresh.want();
-                }
-            }
-            Moved::Refresh => self.refresh.want(),
-            Moved::Ignore => {}
-        }
-    }
-
-    fn failure(&mut self, now_ns: u64) {
-        match self.setup.policy.refresh_on_error_ns {
-            Some(0) => self.refresh.want(),
-            Some(later_ns) => self.refresh.want_at(now_ns + later_ns),
-            None => {}
-        }
-    }
-
-    /// Handles a lost connection and everything that was pending on it. Without `end`, the client closed it itself.
-    fn lose(
-        &mut self,
-        conn: u32,
-        end: Option<ConnectionEnd>,
-        turn: &mut ClientContext<'_, impl ClientEffects>,
-    ) {
-        let Some(lost) = self.pool.remove(conn) else { return };
-        let why: Arc<str> = match end {
-            Some(end) => end.reason().into(),
-            None if lost.sent => "no answer in time".into(),
-            None => "no connection in time".into(),
-        };
-        self.failure(turn.now_ns);
-        if self.setup.policy.map == MapSource::Redirections {
-            // Without a map the client continues with a random seed node.
-            self.current = Some(self.setup.seeds[(turn.draw)(self.setup.seeds.len() as u32) as usize]);
-        }
-        let mut before = None;
-        for request in lost.requests {
-            match request {
-                PendingRequest::AuthCommand | PendingRequest::Prefix => (),
-                PendingRequest::Map => self.map_failed(&why, turn.now_ns),
-                // Several commands of one operation are adjacent in the queue; count the operation once.
-                PendingRequest::Operation(number) if before == Some(number) => (),
-                PendingRequest::Operation(number) => {
-                    before = Some(number);
-                    self.not_answered(number, lost.sent, &why, turn);
-                }
-            }
-        }
-    }
-
-    fn not_answered(
-        &mut self,
-        number: u32,
-        sent: bool,
-        why: &Arc<str>,
-        turn: &mut ClientContext<'_, impl ClientEffects>,
-    ) {
-        let Some(attempt) = self.attempts.get_mut(number) else { return };
-        // The decisive reply may have arrived, with only the reply to WAIT missing.
-        if let (None, Some(outcome)) = (&attempt.refusal, attempt.outcome.take()) {
-            return self.finish(number, outcome, turn);
-        }
-        let is_write = attempt.plan.kind.is_write();
-        let policy = &self.setup.policy;
-        attempt.may_have_effect |= sent && attempt.refusal.is_none() && is_write;
-        // A client whose BLPOP had no answer sends the next one instead of the same one again.
-        let is_resent = match is_write {
-            true => policy.resends_writes && !attempt.plan.blocks,
-            false => policy.resends_reads,
-        };
-        if attempt.may_have_effect && !is_resent {
-            attempt.note_failure(why, turn.now_ns);
-            self.finish(number, OperationOutcome::Unknown, turn);
-        } else if sent && !is_write && !is_resent {
-            self.finish(number, OperationOutcome::Failed(Arc::clone(why)), turn);
-        } else {
-            self.try_again_later(number, why, turn);
+            (Some(refusal), _) => self.refused(ticket, refusal, turn),
+            (None, Some(outcome)) => self.finish(ticket, outcome, turn),
+            (None, None) => self.finish(ticket, OperationOutcome::Failed("no outcome".into()), turn),
         }
     }
 
     // ---- the way of an operation ------------------------------------------------------------------------------
 
     /// Sends an operation to the node that the policy selects.
-    fn send(&mut self, number: u32, turn: &mut ClientContext<'_, impl ClientEffects>) {
-        let Some(attempt) = self.attempts.get_mut(number) else { return };
+    fn send(&mut self, ticket: Ticket, turn: &mut ClientContext<'_, impl ClientEffects>) {
+        let Some(attempt) = self.attempts.get_mut(ticket) else { return };
+        let is_new = attempt.invoked_ns.is_none();
         attempt.invoked_ns.get_or_insert(turn.now_ns);
         let slot = attempt.plan.slot;
+        let blocks = attempt.plan.blocks;
         let wants_replica = self.setup.policy.read_from != ReadFrom::Master && !attempt.plan.kind.is_write();
-        let blocking = attempt.plan.blocks.then_some(number);
+        if is_new && let Some(expiry) = self.setup.policy.expiry {
+            let blocked_ns = if blocks { BLOCK_MS * 1_000_000 } else { 0 };
+            self.attempts.set_timer(ticket, Timer::Expire, turn.now_ns + expiry.after_ns + blocked_ns);
+        }
+        let lane = self.lane(blocks);
         let peer = match wants_replica.then(|| self.replica(slot, turn)).flatten() {
-            Some(address) => ConnectionTarget { address, readonly: true, blocking },
-            None => ConnectionTarget { address: self.master(slot, turn), readonly: false, blocking },
+            Some(address) => ConnectionTarget { address, readonly: true, lane },
+            None => ConnectionTarget { address: self.master(slot, turn), readonly: false, lane },
         };
-        self.say(number, peer, turn);
+        self.send_over(ticket, peer, false, turn);
     }
 
-    /// Sends an operation whose pause is over, unless it has reached a limit.
-    fn resume(&mut self, number: u32, turn: &mut ClientContext<'_, impl ClientEffects>) {
-        let Some(attempt) = self.attempts.get_mut(number) else { return };
-        let queue = attempt.target.zip(attempt.queue_deadline_ns(&self.setup.policy));
-        let is_dropped = queue.is_some_and(|(peer, deadline_ns)| {
-            deadline_ns <= turn.now_ns || !self.map.nodes().contains(&peer.address)
-        });
-        if is_dropped || attempt.redirects > self.setup.policy.redirects {
-            let outcome = OperationOutcome::Failed(attempt.waits_for().why);
-            self.finish(number, outcome, turn);
-        } else if let Some((peer, deadline_ns)) = queue {
-            self.say(number, peer, turn);
-            self.pool.connect_by(peer, deadline_ns);
-        } else {
-            self.send(number, turn);
-        }
+    /// Sends an operation to this node, whatever the slot map says.
+    fn send_to(
+        &mut self,
+        ticket: Ticket,
+        address: SocketAddr,
+        is_asking: bool,
+        turn: &mut ClientContext<'_, impl ClientEffects>,
+    ) {
+        let Some(attempt) = self.attempts.get_mut(ticket) else { return };
+        let blocks = attempt.plan.blocks;
+        let peer = ConnectionTarget { address, readonly: false, lane: self.lane(blocks) };
+        self.send_over(ticket, peer, is_asking, turn);
+    }
+
+    const fn lane(&self, blocks: bool) -> Lane {
+        if blocks { Lane::Blocking } else { self.pool.usual_lane() }
     }
 
     /// The owner of a slot, or any node if the owner is unknown.
@@ -408,84 +336,94 @@ impl Client {
         replicas.nth((turn.draw)(choices) as usize)
     }
 
-    /// Sends all commands of an operation to a node.
-    fn say(&mut self, number: u32, peer: ConnectionTarget, turn: &mut ClientContext<'_, impl ClientEffects>) {
-        let Some(attempt) = self.attempts.get_mut(number) else { return };
-        (attempt.replies, attempt.refusal, attempt.outcome, attempt.replicas) = (0, None, None, None);
-        (attempt.told_ns, attempt.target) = (None, Some(peer));
+    /// Begins an attempt of an operation.
+    fn send_over(
+        &mut self,
+        ticket: Ticket,
+        peer: ConnectionTarget,
+        is_asking: bool,
+        turn: &mut ClientContext<'_, impl ClientEffects>,
+    ) {
+        let Some(attempt) = self.attempts.get_mut(ticket) else { return };
+        attempt.begin(peer, is_asking);
+        self.submit(Request::Operation(ticket), peer, turn);
+    }
+
+    /// Sends a request, now or as soon as it has a connection.
+    fn submit(
+        &mut self,
+        request: Request,
+        peer: ConnectionTarget,
+        turn: &mut ClientContext<'_, impl ClientEffects>,
+    ) {
+        match self.pool.admit(peer, request, turn.now_ns, turn.effects) {
+            Admission::Open(connection) => self.write(request, connection, turn),
+            Admission::Queued(why) => {
+                if let (Request::Operation(ticket), Some(why)) = (request, why)
+                    && let Some(attempt) = self.attempts.get_mut(ticket)
+                {
+                    attempt.note_failure(&why.into(), turn.now_ns);
+                }
+            }
+            Admission::Down(why) => self.not_answered(request, Setback::Broken, &why.into(), turn),
+            Admission::Full => {
+                self.not_answered(request, Setback::PoolFull, &setbacks::POOL_FULL.into(), turn)
+            }
+        }
+    }
+
+    /// Sends all commands of a request.
+    fn write(
+        &mut self,
+        request: Request,
+        connection: OpenConnection,
+        turn: &mut ClientContext<'_, impl ClientEffects>,
+    ) {
+        let mut write =
+            |purpose, command| self.pool.write(connection, purpose, command, turn.now_ns, turn.effects);
+        let Request::Operation(ticket) = request else {
+            let word = if self.setup.policy.map == MapSource::Nodes { "NODES" } else { "SLOTS" };
+            return write(Purpose::Request(request), Command::new(["CLUSTER", word]));
+        };
+        let Some(attempt) = self.attempts.get_mut(ticket) else { return };
+        attempt.is_sent = true;
+        if attempt.is_asking {
+            write(Purpose::Prefix, Command::new(["ASKING"]));
+        }
         for command in attempt.plan.commands() {
-            self.pool.ask(
-                peer,
-                PendingRequest::Operation(number),
-                command.clone(),
-                turn.now_ns,
-                turn.effects,
-            );
+            write(Purpose::Request(request), command.clone());
         }
     }
 
-    fn redirect(
-        &mut self,
-        number: u32,
-        to: SocketAddr,
-        asking: bool,
-        turn: &mut ClientContext<'_, impl ClientEffects>,
-    ) {
-        let Some(attempt) = self.attempts.get_mut(number) else { return };
-        let retries = if self.setup.policy.shares_attempts { attempt.retries } else { 0 };
-        if attempt.redirects + retries >= self.setup.policy.redirects {
-            return self.finish(number, OperationOutcome::Failed("too many redirections".into()), turn);
+    /// Sends the requests that have waited for a connection which is now ready.
+    fn open(&mut self, conn: u32, turn: &mut ClientContext<'_, impl ClientEffects>) {
+        let Some((connection, waiting)) = self.pool.open(conn, turn.now_ns, turn.effects) else { return };
+        for request in waiting {
+            self.write(request, connection, turn);
         }
-        attempt.redirects += 1;
-        let blocking = attempt.plan.blocks.then_some(number);
-        let peer = ConnectionTarget { address: to, readonly: false, blocking };
-        if asking {
-            let command = Command::new(["ASKING"]);
-            self.pool.ask(peer, PendingRequest::Prefix, command, turn.now_ns, turn.effects);
-        }
-        self.say(number, peer, turn);
+        self.release(connection, turn);
     }
 
-    /// Repeats an operation after TRYAGAIN. Even the last attempt is followed by its pause, as in redis-py.
-    fn repeat_as_redirection(&mut self, number: u32, why: &Arc<str>, now_ns: u64) {
-        let policy = &self.setup.policy;
-        let Some(attempt) = self.attempts.get_mut(number) else { return };
-        attempt.note_failure(why, now_ns);
-        let pause_ns =
-            if attempt.redirects > policy.redirects / 2 { policy.try_again_pause_ns } else { None };
-        attempt.redirects += 1;
-        self.attempts.resume_at(number, now_ns + pause_ns.unwrap_or(0));
+    fn release(&mut self, connection: OpenConnection, turn: &mut ClientContext<'_, impl ClientEffects>) {
+        if let Some(peer) = self.pool.release(connection) {
+            self.serve_line(peer, turn);
+        }
     }
 
-    /// Retries after a pause, or gives up. A write that was sent before may have had an effect.
-    fn try_again_later(
-        &mut self,
-        number: u32,
-        why: &Arc<str>,
-        turn: &mut ClientContext<'_, impl ClientEffects>,
-    ) {
-        let policy = &self.setup.policy;
-        let Some(attempt) = self.attempts.get_mut(number) else { return };
-        attempt.note_failure(why, turn.now_ns);
-        let redirects = if policy.shares_attempts { attempt.redirects } else { 0 };
-        if attempt.retries + redirects >= policy.retries {
-            let failed = OperationOutcome::Failed(Arc::clone(why));
-            let outcome = if attempt.may_have_effect { OperationOutcome::Unknown } else { failed };
-            return self.finish(number, outcome, turn);
+    /// Gives the free connections to a target to the requests that wait for one.
+    fn serve_line(&mut self, peer: ConnectionTarget, turn: &mut ClientContext<'_, impl ClientEffects>) {
+        while let Some(request) = self.pool.next_in_line(peer) {
+            self.submit(request, peer, turn);
         }
-        let pause_ns = policy.pause_ns(attempt.retries, why, turn.draw);
-        attempt.retries += 1;
-        let latest_ns = attempt.queue_deadline_ns(policy).unwrap_or(u64::MAX);
-        self.attempts.resume_at(number, latest_ns.min(turn.now_ns + pause_ns));
     }
 
     fn finish(
         &mut self,
-        number: u32,
+        ticket: Ticket,
         outcome: OperationOutcome,
         turn: &mut ClientContext<'_, impl ClientEffects>,
     ) {
-        let Some(attempt) = self.attempts.remove(number) else { return };
+        let Some(attempt) = self.attempts.remove(ticket) else { return };
         let failure = match &outcome {
             OperationOutcome::Failed(why) => {
                 Some(FailureReason { why: Arc::clone(why), asked: attempt.asked(), since_ns: turn.now_ns })
@@ -500,7 +438,7 @@ impl Client {
         self.rest_after(&attempt, failure.is_some(), turn);
         if let Some((plan, pause_ns)) = sequel {
             let next = self.attempts.add(Attempt::new(plan));
-            self.attempts.resume_at(next, turn.now_ns + pause_ns);
+            self.attempts.set_timer(next, Timer::Resume, turn.now_ns + pause_ns);
         }
         let operation = Operation {
             client: self.setup.index,
@@ -520,18 +458,14 @@ impl Client {
     // ---- in the background ------------------------------------------------------------------------------------
 
     fn fetch_map_if_due(&mut self, turn: &mut ClientContext<'_, impl ClientEffects>) {
-        let word = match self.setup.policy.map {
-            MapSource::Slots => "SLOTS",
-            MapSource::Shards => "SHARDS",
-            MapSource::Redirections => return,
-        };
-        if self.refresh.due_ns().is_none_or(|due| due > turn.now_ns) {
+        let is_due = self.refresh.due_ns().is_some_and(|due| due <= turn.now_ns);
+        if !is_due || self.setup.policy.map == MapSource::Redirections {
             return;
         }
         if let Some(address) = self.refresh.begin(self.map.nodes(), &self.setup.seeds, turn.draw) {
-            let command = Command::new(["CLUSTER", word]);
-            let peer = ConnectionTarget { address, readonly: false, blocking: None };
-            self.pool.ask(peer, PendingRequest::Map, command, turn.now_ns, turn.effects);
+            let lane =
+                if self.setup.policy.map_timeout_ns.is_some() { Lane::Map } else { self.pool.usual_lane() };
+            self.submit(Request::Map, ConnectionTarget { address, readonly: false, lane }, turn);
         }
     }
 
@@ -541,9 +475,9 @@ impl Client {
         let start = if self.has_room() { self.pacing.due_ns() } else { None };
         let refresh = match self.setup.policy.map {
             MapSource::Redirections => None,
-            MapSource::Slots | MapSource::Shards => self.refresh.due_ns(),
+            MapSource::Slots | MapSource::Nodes => self.refresh.due_ns(),
         };
-        let times = [start, self.attempts.resume_ns(), self.pool.deadline_ns(), refresh];
+        let times = [start, self.attempts.next_timer_ns(), self.pool.deadline_ns(), refresh];
         let next_ns = times.iter().fold(u64::MAX, |next, at| next.min(at.unwrap_or(u64::MAX)));
         if next_ns < self.wakes_ns.last().copied().unwrap_or(u64::MAX) {
             self.wakes_ns.push(next_ns);

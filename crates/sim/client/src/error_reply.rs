@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use rcsim_protocol::Slot;
 
-use crate::policy::Policy;
 use crate::slot_map::endpoint_ip;
 
 /// An error reply, interpreted by the client. Each of them proves that the command had no effect.
@@ -15,25 +14,19 @@ pub(crate) enum ErrorReply {
     Moved(Slot, SocketAddr),
     /// The next command goes to another node, preceded by ASKING. The slot map stays.
     Ask(SocketAddr),
-    /// TRYAGAIN, for a client that counts it as a redirection.
-    TryAgain(Arc<str>),
-    /// A temporary error, according to the client's policy.
-    Temporary(Arc<str>),
-    /// A permanent error.
-    Permanent(Arc<str>),
+    /// Any other error, with its text.
+    Other(Arc<str>),
 }
 
 impl ErrorReply {
     /// Interprets an error reply of the node `asked`.
-    pub(crate) fn read(text: &str, policy: &Policy, asked: SocketAddr) -> ErrorReply {
-        let refused = || ErrorReply::Permanent(text.into());
+    pub(crate) fn read(text: &str, asked: SocketAddr) -> ErrorReply {
+        let refused = || ErrorReply::Other(text.into());
         match text.split_ascii_whitespace().next().unwrap_or_default() {
             "MOVED" => {
                 redirection(text, asked).map_or_else(refused, |(slot, to)| ErrorReply::Moved(slot, to))
             }
             "ASK" => redirection(text, asked).map_or_else(refused, |(_, to)| ErrorReply::Ask(to)),
-            "TRYAGAIN" if policy.try_again_pause_ns.is_some() => ErrorReply::TryAgain(text.into()),
-            code if policy.passes(code) => ErrorReply::Temporary(text.into()),
             _ => refused(),
         }
     }
@@ -53,7 +46,7 @@ mod tests {
 
     fn read(text: &str) -> ErrorReply {
         let asked = "10.0.0.9:7009".parse().expect("an address");
-        ErrorReply::read(text, &crate::profiles()[0].policy, asked)
+        ErrorReply::read(text, asked)
     }
 
     #[test]
@@ -66,9 +59,7 @@ mod tests {
     }
 
     #[test]
-    fn rd_6_a_cluster_that_is_down_may_come_back_and_a_syntax_error_may_not() {
-        assert!(matches!(read("CLUSTERDOWN The cluster is down"), ErrorReply::Temporary(_)));
-        assert!(matches!(read("ERR syntax error"), ErrorReply::Permanent(_)));
-        assert!(matches!(read("MOVED nowhere"), ErrorReply::Permanent(_)));
+    fn a_redirection_without_a_node_is_an_ordinary_error() {
+        assert_eq!(read("MOVED nowhere"), ErrorReply::Other("MOVED nowhere".into()));
     }
 }

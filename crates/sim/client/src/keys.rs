@@ -1,6 +1,10 @@
 //! The keys of one client: their names and slots, and how often each is used.
+//!
+//! The check for lost writes needs one write at a time for each key. A write whose key is busy therefore goes to a
+//! *spare* of that key in the same slot, where it meets the same nodes and faults, and waits for no other request.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::sync::Arc;
 
 use rcsim_protocol::{Command, Slot, key_slot};
@@ -34,6 +38,18 @@ pub(crate) struct ClientKeys {
     spread: Spread,
     dense: Vec<Option<ClientKey>>,
     sparse: BTreeMap<u32, ClientKey>,
+    /// The spare keys, whose numbers begin at `count`. Each comes with the first of the keys that it stands in for.
+    spares: Vec<(ClientKey, u32)>,
+    /// By the first of the keys that they stand in for.
+    spares_of: BTreeMap<u32, Spares>,
+}
+
+/// The spares of a key, or of keys that are written together.
+#[derive(Clone, Debug, Default)]
+struct Spares {
+    count: u32,
+    /// The first number of each that is not being written.
+    free: Vec<u32>,
 }
 
 impl ClientKeys {
@@ -46,11 +62,9 @@ impl ClientKeys {
             spread: load.spread,
             dense: if count <= MAX_TABLE_KEYS { vec![None; count as usize] } else { Vec::new() },
             sparse: BTreeMap::new(),
+            spares: Vec::new(),
+            spares_of: BTreeMap::new(),
         }
-    }
-
-    pub(crate) fn count(&self) -> u32 {
-        self.count
     }
 
     /// The key with this number.
@@ -60,25 +74,43 @@ impl ClientKeys {
         let make = || ClientKey::named(name(prefix, number, group));
         match self.dense.get_mut(number as usize) {
             Some(key) => key.get_or_insert_with(make),
+            None if number >= self.count => &mut self.spares[(number - self.count) as usize].0,
             None => self.sparse.entry(number).or_insert_with(make),
         }
     }
 
     /// Replaces a key by a new one in the same slot: `a:5` by `{a:5}:1`, and that by `{a:5}:2`.
     pub(crate) fn replace(&mut self, number: u32) {
-        let first = name(&self.prefix, number, self.group);
         let last = self.key(number).last + 1;
-        let name = if self.group > 1 { format!("{first}:{last}") } else { format!("{{{first}}}:{last}") };
+        let name = format!("{}:{last}", tagged_name(&self.prefix, number, self.group));
         *self.key(number) = ClientKey { last, ..ClientKey::named(name.into()) };
     }
 
-    /// Whether a write to this key is in progress.
-    pub(crate) fn is_written(&self, number: u32) -> bool {
-        let key = match self.dense.get(number as usize) {
-            Some(key) => key.as_ref(),
-            None => self.sparse.get(&number),
-        };
-        key.is_some_and(|key| key.is_written)
+    /// The numbers of the keys for a write to these keys: their own, or those of free spares if they are being written.
+    pub(crate) fn writable(&mut self, numbers: Range<u32>) -> Range<u32> {
+        if !self.key(numbers.start).is_written {
+            return numbers;
+        }
+        let spares = self.spares_of.entry(numbers.start).or_default();
+        let first = spares.free.pop().unwrap_or_else(|| {
+            spares.count += 1;
+            let first = self.count + self.spares.len() as u32;
+            for number in numbers.clone() {
+                let name =
+                    format!("{}:spare:{}", tagged_name(&self.prefix, number, self.group), spares.count);
+                self.spares.push((ClientKey::named(name.into()), numbers.start));
+            }
+            first
+        });
+        first..first + numbers.len() as u32
+    }
+
+    /// Notes that the write to these keys has ended.
+    pub(crate) fn release(&mut self, numbers: Range<u32>) {
+        if let Some(index) = numbers.start.checked_sub(self.count) {
+            self.spares_of.entry(self.spares[index as usize].1).or_default().free.push(numbers.start);
+        }
+        numbers.for_each(|number| self.key(number).is_written = false);
     }
 
     /// Draws a key.
@@ -97,7 +129,7 @@ impl ClientKeys {
     }
 
     /// The numbers of all keys with the same hash tag.
-    pub(crate) fn group_of(&self, number: u32) -> std::ops::Range<u32> {
+    pub(crate) fn group_of(&self, number: u32) -> Range<u32> {
         let size = self.group.max(1);
         let first = number / size * size;
         first..(first + size).min(self.count)
@@ -121,6 +153,12 @@ fn name(prefix: &str, number: u32, group: u32) -> Arc<str> {
         0 | 1 => format!("{prefix}:{number}").into(),
         size => format!("{{{prefix}:{}}}:{number}", number / size).into(),
     }
+}
+
+/// The name of a key with a hash tag, so that longer names which begin with it have the same slot.
+fn tagged_name(prefix: &str, number: u32, group: u32) -> String {
+    let name = name(prefix, number, group);
+    if group > 1 { name.to_string() } else { format!("{{{name}}}") }
 }
 
 #[cfg(test)]

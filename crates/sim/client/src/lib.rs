@@ -9,14 +9,15 @@
 //! |---|---|
 //! | [`client`] | a cluster-aware client, which executes operations |
 //! | [`setup`] | the configuration of a client |
-//! | [`policy`] | how it reacts to redirections, errors, timeouts and an old slot map |
-//! | [`mod@profiles`] | policies that resemble well-known client libraries |
+//! | [`policy`] | its settings: slot map, connections, limits and pauses |
+//! | [`mod@profiles`] | policies that imitate well-known client libraries |
 //! | [`exchange`] | the inputs and effects of a client |
 //! | [`slot_map`] | the client's slot map |
 //! | [`program`] | programs inside the simulation: the steps of a person or a script |
 //! | [`operator`] | `redis-cli` and `redis-cli --cluster`, as such programs |
 //! | [`audit`] | a program that compares the nodes, before and after a restart |
-//! | `pool` | the connection pool: one connection per node, timeouts |
+//! | `libraries` | what each library does after a redirection, an error or a lost connection |
+//! | `pool` | the connections: shared, kept or pooled, with their timeouts |
 //! | `refresh` | when to fetch a new slot map, and from which node |
 //! | `error_reply` | interprets error replies |
 //! | `workload` | generates the operations |
@@ -35,6 +36,7 @@ pub mod slot_map;
 
 mod error_reply;
 mod keys;
+mod libraries;
 mod planned_operation;
 mod pool;
 mod refresh;
@@ -42,7 +44,7 @@ mod workload;
 
 pub use client::Client;
 pub use exchange::{ClientEffect, ClientEffects, ClientEvent, ConnectionEnd, FailureReason, Unanswered};
-pub use policy::{AuthCommand, Backoff, MapSource, Moved, Policy, ReadFrom};
+pub use policy::{Library, Policy, ReadFrom};
 pub use profiles::{Profile, profile, profiles};
 pub use program::{Program, Shell};
 pub use setup::{ClientSetup, OperationPace, Spread, WorkloadConfig, WorkloadKind};

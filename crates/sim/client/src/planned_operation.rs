@@ -19,8 +19,8 @@ pub(crate) struct PlannedOperation {
     pub(crate) slot: Slot,
     /// The kind of operation.
     pub(crate) kind: OperationKind,
-    /// Whether the operation's keys are reserved until it ends.
-    pub(crate) takes_keys: bool,
+    /// How many keys, from `number` on, are reserved until it ends.
+    pub(crate) taken_keys: u32,
     /// Whether the operation may wait for an element (BLPOP). It needs a connection of its own, and is not sent again.
     pub(crate) blocks: bool,
     /// The first command. Most operations have no other.
@@ -47,7 +47,7 @@ impl PlannedOperation {
             key,
             slot,
             kind,
-            takes_keys: false,
+            taken_keys: 0,
             blocks: false,
             first: command,
             more: Vec::new(),
@@ -102,9 +102,9 @@ impl PlannedOperation {
         }
     }
 
-    /// Marks its keys as reserved.
-    pub(crate) fn taking_keys(mut self) -> PlannedOperation {
-        self.takes_keys = true;
+    /// Marks this many keys as reserved.
+    pub(crate) fn taking_keys(mut self, count: u32) -> PlannedOperation {
+        self.taken_keys = count;
         self
     }
 

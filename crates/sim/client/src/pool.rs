@@ -1,9 +1,11 @@
-//! The connection pool: one connection per node, replies matched to requests in order, timeouts.
+//! The connections of a client: which one a request uses, replies matched to requests in order, and timeouts.
 //!
-//! With a password, authentication has to succeed before anything else is sent. Reads from replicas use a separate
-//! connection, which begins with READONLY, and each command that may block has one of its own. Requests to a node wait
-//! until its connection is established. The timeout of a connection is that of its oldest request. After a timeout the
-//! whole connection is closed, because late replies could not be told apart from replies to later requests.
+//! With a password, authentication has to succeed before anything else is sent. Reads from replicas use separate
+//! connections, which begin with READONLY. The timeout of a connection is that of its oldest request. After a timeout
+//! the whole connection is closed, because late replies could not be told apart from replies to later requests.
+//! `losses` has what happens then.
+
+mod losses;
 
 use std::collections::VecDeque;
 use std::net::SocketAddr;
@@ -11,193 +13,395 @@ use std::net::SocketAddr;
 use rcsim_protocol::Command;
 
 use crate::exchange::{ClientEffect, ClientEffects};
-use crate::policy::Policy;
+use crate::policy::{Connections, Policy, PoolLimits};
 use crate::workload::BLOCK_MS;
+pub(crate) use losses::Overdue;
 
-/// What a request was for.
+/// Names an operation in progress. Places are reused, so a late reply to an operation that has expired must not count
+/// for its successor.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Ticket {
+    pub(crate) place: u32,
+    pub(crate) serial: u32,
+}
+
+/// What needs a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum PendingRequest {
-    /// CLUSTER SLOTS or CLUSTER SHARDS.
+pub(crate) enum Request {
+    /// The command for the slot map.
     Map,
+    /// The commands of an operation.
+    Operation(Ticket),
+}
+
+/// What a command was sent for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Purpose {
     /// Authentication; an error closes the connection.
     AuthCommand,
     /// ASKING or READONLY; the reply is ignored.
     Prefix,
-    /// A command of the operation with this number.
-    Operation(u32),
-}
-
-/// A connection that was closed.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct ClosedConnection {
-    /// Whether the connection's requests had been sent.
-    pub(crate) sent: bool,
-    /// The requests without a reply, oldest first.
-    pub(crate) requests: Vec<PendingRequest>,
+    /// It is one command of this request.
+    Request(Request),
 }
 
 /// A node, and what the connection is for.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct ConnectionTarget {
     pub(crate) address: SocketAddr,
     /// Whether the connection is for reads from a replica.
     pub(crate) readonly: bool,
-    /// For the commands of this operation, which may wait for an element and would hold up all others.
-    pub(crate) blocking: Option<u32>,
+    pub(crate) lane: Lane,
 }
+
+/// Who uses a connection.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Lane {
+    /// All requests for the node.
+    Shared,
+    /// One request at a time, within the limits of the library's pool.
+    Pooled,
+    /// One operation at a time, which may wait for an element and would hold up all others.
+    Blocking,
+    /// The requests for the slot map.
+    Map,
+    /// Nobody: it only tests whether a node that the pool has given up accepts connections again.
+    Probe,
+}
+
+/// Whether a request has a connection.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Admission {
+    /// Its commands must be written to this one now.
+    Open(OpenConnection),
+    /// It waits for one; with the reason, if the node is known to be down.
+    Queued(Option<&'static str>),
+    /// It gets none, because the node is known to be down for this reason.
+    Down(&'static str),
+    /// It gets none, because all are in use.
+    Full,
+}
+
+/// The position of a connection that takes commands. It is valid until the pool adds or removes a connection.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct OpenConnection(usize);
 
 /// All connections of a client.
 #[derive(Clone, Debug)]
 pub(crate) struct Pool {
-    /// Sorted by number. There are few, and a new one has the greatest number.
-    connections: Vec<PooledConnection>,
+    policy: Policy,
+    /// Sorted by number: a new one has the greatest, and the oldest are the first to time out.
+    connections: VecDeque<Connection>,
+    endpoints: Vec<Endpoint>,
     next: u32,
-    connect_timeout_ns: u64,
-    timeout_ns: u64,
     /// The command for authentication, sent first on every connection.
     auth_command: Option<Command>,
-    /// No request times out before this, in ns.
+    /// Nothing is overdue before this, in ns.
     deadline_ns: Option<u64>,
 }
 
+/// The connections with one target.
 #[derive(Clone, Debug)]
-struct PooledConnection {
+struct Endpoint {
+    peer: ConnectionTarget,
+    /// The numbers of those that take a request: the shared one, or the idle ones.
+    usable: Vec<u32>,
+    count: u32,
+    /// The requests that wait for a free connection, with their deadlines.
+    line: VecDeque<(Request, u64)>,
+    /// How many requests have dialled in vain, and why the last one did.
+    failed_dials: Option<(u32, &'static str)>,
+}
+
+#[derive(Clone, Debug)]
+struct Connection {
     number: u32,
     peer: ConnectionTarget,
-    /// The connection is established and authenticated.
-    open: bool,
-    /// Requests without a reply, with their deadlines.
-    pending: VecDeque<(PendingRequest, u64)>,
-    /// Commands that wait for the connection. They belong to the last entries of `pending`.
-    unsent: Vec<Command>,
+    /// Its index in [`Pool::endpoints`].
+    endpoint: usize,
+    state: State,
+    /// The requests that wait until it is open.
+    waiting: VecDeque<Request>,
+    /// The commands without a reply, with their deadlines.
+    pending: VecDeque<(Purpose, u64)>,
+    /// Present while it replaces one that was lost.
+    outage: Option<Outage>,
+    /// When it is closed because its node has left the slot map, in ns.
+    removed_ns: Option<u64>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum State {
+    /// It is dialled at this time, in ns.
+    Resting(u64),
+    /// The dial times out at this time, in ns.
+    Dialling(u64),
+    Authenticating,
+    Open,
+}
+
+/// The attempts to get a connection back.
+#[derive(Clone, Copy, Debug)]
+struct Outage {
+    /// The connections and dials that have failed in a row.
+    failures: u32,
+    /// The reason for the last of them.
+    why: &'static str,
+    /// When it began, or last caused a refresh of the slot map, in ns.
+    refreshed_ns: u64,
+}
+
+impl Lane {
+    const fn is_exclusive(self) -> bool {
+        matches!(self, Lane::Pooled | Lane::Blocking)
+    }
 }
 
 impl Pool {
     pub(crate) fn new(policy: &Policy, auth_command: Option<Command>) -> Pool {
         Pool {
-            connections: Vec::new(),
+            policy: policy.clone(),
+            connections: VecDeque::new(),
+            endpoints: Vec::new(),
             next: 0,
-            connect_timeout_ns: policy.connect_timeout_ns,
-            timeout_ns: policy.timeout_ns,
             auth_command,
             deadline_ns: None,
         }
     }
 
-    /// Sends a request to a node, and opens a connection if there is none.
-    pub(crate) fn ask(
+    /// The lane for requests that do not block.
+    pub(crate) const fn usual_lane(&self) -> Lane {
+        if matches!(self.policy.connections, Connections::Pooled(_)) { Lane::Pooled } else { Lane::Shared }
+    }
+
+    /// Finds a connection for a request, and dials if there is none.
+    #[inline]
+    pub(crate) fn admit(
         &mut self,
         peer: ConnectionTarget,
-        request: PendingRequest,
+        request: Request,
+        now_ns: u64,
+        effects: &mut impl ClientEffects,
+    ) -> Admission {
+        let endpoint = self.endpoint(peer);
+        let usable = &mut self.endpoints[endpoint].usable;
+        let number = if peer.lane.is_exclusive() { usable.pop() } else { usable.last().copied() };
+        let Some(index) = number.and_then(|number| self.index(number)) else {
+            return self.admit_to_new_connection(endpoint, request, now_ns, effects);
+        };
+        let connection = &mut self.connections[index];
+        match connection.outage {
+            _ if connection.state == State::Open => Admission::Open(OpenConnection(index)),
+            Some(outage) if outage.failures > 1 && !self.policy.queues_per_node() => {
+                Admission::Down(outage.why)
+            }
+            outage => {
+                connection.waiting.push_back(request);
+                Admission::Queued(outage.map(|outage| outage.why))
+            }
+        }
+    }
+
+    /// Sends a command. Its reply timeout begins.
+    #[inline]
+    pub(crate) fn write(
+        &mut self,
+        to: OpenConnection,
+        purpose: Purpose,
         command: Command,
         now_ns: u64,
         effects: &mut impl ClientEffects,
     ) {
-        let connect_by_ns = now_ns + self.connect_timeout_ns;
-        let index = self.connection_to(peer, connect_by_ns, effects);
-        let is_open = self.connections[index].open;
-        let deadline_ns = if is_open { self.deadline_of(peer, now_ns) } else { connect_by_ns };
-        self.deadline_ns = Some(self.deadline_ns.map_or(deadline_ns, |known| known.min(deadline_ns)));
-        let connection = &mut self.connections[index];
-        if connection.open {
-            effects.push(ClientEffect::Send { conn: connection.number, command });
-        } else {
-            connection.unsent.push(command);
+        let connection = &mut self.connections[to.0];
+        let timeout_ns = match connection.peer.lane {
+            Lane::Map => self.policy.map_timeout_ns.unwrap_or(self.policy.timeout_ns),
+            Lane::Blocking => self.policy.timeout_ns + BLOCK_MS * 1_000_000,
+            Lane::Shared | Lane::Pooled | Lane::Probe => self.policy.timeout_ns,
+        };
+        connection.pending.push_back((purpose, now_ns + timeout_ns));
+        effects.push(ClientEffect::Send { conn: connection.number, command });
+        self.look_again_at(now_ns + timeout_ns);
+    }
+
+    /// Handles an established connection. Returns whether it can be opened now, which a password delays.
+    pub(crate) fn connected(&mut self, conn: u32, now_ns: u64, effects: &mut impl ClientEffects) -> bool {
+        let Some(index) = self.index(conn) else { return false };
+        let peer = self.connections[index].peer;
+        if peer.lane == Lane::Probe {
+            self.take(index);
+            effects.push(ClientEffect::Close { conn });
+            let pooled = self.endpoint(ConnectionTarget { lane: Lane::Pooled, ..peer });
+            self.endpoints[pooled].failed_dials = None;
+            return false;
         }
-        connection.pending.push_back((request, deadline_ns));
+        let Some(auth_command) = self.auth_command.clone() else { return true };
+        self.connections[index].state = State::Authenticating;
+        self.write(OpenConnection(index), Purpose::AuthCommand, auth_command, now_ns, effects);
+        false
     }
 
-    /// Gives up the connection to this node if it is not established by then, in ns.
-    pub(crate) fn connect_by(&mut self, peer: ConnectionTarget, by_ns: u64) {
-        let connecting = self.connections.iter_mut().find(|it| it.peer == peer && !it.open);
-        if let Some((_, deadline_ns)) = connecting.and_then(|connection| connection.pending.front_mut()) {
-            *deadline_ns = by_ns.min(*deadline_ns);
-            self.deadline_ns = self.deadline_ns.map(|known| known.min(by_ns));
-        }
-    }
-
-    /// Handles an established connection: authenticates, or sends the waiting commands. The reply timeout begins.
-    pub(crate) fn connected(&mut self, conn: u32, now_ns: u64, effects: &mut impl ClientEffects) {
-        let Some(index) = self.index(conn) else { return };
-        let Some(auth_command) = self.auth_command.clone() else { return self.opened(conn, now_ns, effects) };
-        let deadline_ns = self.deadline_of(self.connections[index].peer, now_ns);
-        let connection = &mut self.connections[index];
-        connection.pending.iter_mut().for_each(|(_, deadline)| *deadline = deadline_ns);
-        connection.pending.push_front((PendingRequest::AuthCommand, deadline_ns));
-        effects.push(ClientEffect::Send { conn, command: auth_command });
-    }
-
-    /// Handles a connection that is ready for use: sends the waiting commands. The reply timeout begins.
-    pub(crate) fn opened(&mut self, conn: u32, now_ns: u64, effects: &mut impl ClientEffects) {
-        let Some(index) = self.index(conn) else { return };
-        let deadline_ns = self.deadline_of(self.connections[index].peer, now_ns);
-        let connection = &mut self.connections[index];
-        connection.open = true;
-        connection.pending.iter_mut().for_each(|(_, deadline)| *deadline = deadline_ns);
-        connection.unsent.drain(..).for_each(|command| effects.push(ClientEffect::Send { conn, command }));
-    }
-
-    /// When a request to this node times out that is sent now, in ns.
-    fn deadline_of(&self, peer: ConnectionTarget, now_ns: u64) -> u64 {
-        let blocked_ms = if peer.blocking.is_some() { BLOCK_MS } else { 0 };
-        now_ns + self.timeout_ns + blocked_ms * 1_000_000
-    }
-
-    /// Matches a reply to its request; `None` if there is none.
-    pub(crate) fn answered(&mut self, conn: u32) -> Option<(ConnectionTarget, PendingRequest)> {
+    /// Opens a connection that is ready for use. The caller must write the requests that have waited for it, and then
+    /// [release](Pool::release) it.
+    pub(crate) fn open(
+        &mut self,
+        conn: u32,
+        now_ns: u64,
+        effects: &mut impl ClientEffects,
+    ) -> Option<(OpenConnection, VecDeque<Request>)> {
         let index = self.index(conn)?;
         let connection = &mut self.connections[index];
-        Some((connection.peer, connection.pending.pop_front()?.0))
+        connection.state = State::Open;
+        connection.outage = None;
+        let waiting = std::mem::take(&mut connection.waiting);
+        if connection.peer.readonly {
+            self.write(OpenConnection(index), Purpose::Prefix, Command::new(["READONLY"]), now_ns, effects);
+        }
+        Some((OpenConnection(index), waiting))
     }
 
-    /// Removes a connection; `None` if it was removed before.
-    pub(crate) fn remove(&mut self, conn: u32) -> Option<ClosedConnection> {
-        let connection = self.connections.remove(self.index(conn)?);
-        let requests = connection.pending.iter().map(|(request, _)| *request).collect();
-        Some(ClosedConnection { sent: connection.open, requests })
+    /// Matches a reply to its command; `None` if there is none.
+    #[inline]
+    pub(crate) fn answered(&mut self, conn: u32) -> Option<(OpenConnection, ConnectionTarget, Purpose)> {
+        let index = self.index(conn)?;
+        let connection = &mut self.connections[index];
+        Some((OpenConnection(index), connection.peer, connection.pending.pop_front()?.0))
     }
 
-    /// A connection whose oldest request has timed out.
-    pub(crate) fn overdue(&mut self, now_ns: u64) -> Option<u32> {
-        if self.deadline_ns.is_none_or(|deadline| deadline > now_ns) {
+    /// Frees a connection that serves one request at a time, if it has no more replies to get. Returns its target if
+    /// requests wait for such a connection.
+    #[inline]
+    pub(crate) fn release(&mut self, connection: OpenConnection) -> Option<ConnectionTarget> {
+        let connection = &self.connections[connection.0];
+        if !connection.peer.lane.is_exclusive() || !connection.pending.is_empty() {
             return None;
         }
-        let oldest =
-            |connection: &PooledConnection| connection.pending.front().map(|(_, deadline_ns)| *deadline_ns);
-        self.deadline_ns = self.connections.iter().filter_map(oldest).min();
-        let late =
-            |connection: &&PooledConnection| oldest(connection).is_some_and(|deadline| deadline <= now_ns);
-        self.connections.iter().find(late).map(|connection| connection.number)
+        let endpoint = &mut self.endpoints[connection.endpoint];
+        endpoint.usable.push(connection.number);
+        (!endpoint.line.is_empty()).then_some(endpoint.peer)
     }
 
-    /// No request times out before this, in ns.
+    /// Takes the request that has waited longest for a connection to this target, if it can have one now.
+    pub(crate) fn next_in_line(&mut self, peer: ConnectionTarget) -> Option<Request> {
+        let size = self.limits(peer)?.size;
+        let endpoint = self.endpoints.iter_mut().find(|endpoint| endpoint.peer == peer)?;
+        if endpoint.usable.is_empty() && endpoint.count >= size {
+            return None;
+        }
+        endpoint.line.pop_front().map(|(request, _)| request)
+    }
+
+    /// Forgets the oldest requests that wait for the shared connection to this target, as far as they have ended.
+    pub(crate) fn forget_ended(&mut self, peer: ConnectionTarget, has_ended: &dyn Fn(Request) -> bool) {
+        let endpoint = self.endpoint(peer);
+        let shared = self.endpoints[endpoint].usable.last().and_then(|number| self.index(*number));
+        let Some(index) = shared else { return };
+        let waiting = &mut self.connections[index].waiting;
+        while waiting.front().is_some_and(|request| has_ended(*request)) {
+            waiting.pop_front();
+        }
+    }
+
+    /// Nothing is overdue before this, in ns.
     pub(crate) fn deadline_ns(&self) -> Option<u64> {
         self.deadline_ns
     }
 
+    #[cold]
+    fn admit_to_new_connection(
+        &mut self,
+        endpoint: usize,
+        request: Request,
+        now_ns: u64,
+        effects: &mut dyn ClientEffects,
+    ) -> Admission {
+        let Endpoint { peer, count, failed_dials, .. } = self.endpoints[endpoint];
+        if let Some(limits) = self.limits(peer) {
+            if count >= limits.size {
+                let Some(wait_ns) = limits.wait_ns else { return Admission::Full };
+                self.endpoints[endpoint].line.push_back((request, now_ns + wait_ns));
+                self.look_again_at(now_ns + wait_ns);
+                return Admission::Queued(None);
+            }
+            if let Some((_, why)) = failed_dials.filter(|(failed, _)| *failed >= limits.size) {
+                let probe = self.endpoint(ConnectionTarget { lane: Lane::Probe, ..peer });
+                if self.endpoints[probe].count == 0 {
+                    let index = self.add(probe, now_ns);
+                    self.dial(index, now_ns, effects);
+                }
+                return Admission::Down(why);
+            }
+        }
+        let index = self.add(endpoint, now_ns);
+        self.connections[index].waiting.push_back(request);
+        self.dial(index, now_ns, effects);
+        Admission::Queued(None)
+    }
+
+    /// Adds a connection that is to be dialled at this time. Returns its index.
+    fn add(&mut self, endpoint: usize, dial_ns: u64) -> usize {
+        let number = self.next;
+        self.next += 1;
+        let Endpoint { peer, usable, count, .. } = &mut self.endpoints[endpoint];
+        *count += 1;
+        if !peer.lane.is_exclusive() {
+            usable.push(number);
+        }
+        self.connections.push_back(Connection {
+            number,
+            peer: *peer,
+            endpoint,
+            state: State::Resting(dial_ns),
+            waiting: VecDeque::new(),
+            pending: VecDeque::new(),
+            outage: None,
+            removed_ns: None,
+        });
+        self.connections.len() - 1
+    }
+
+    fn take(&mut self, index: usize) -> Connection {
+        let connection = self.connections.remove(index).expect("the index is that of a connection");
+        let endpoint = &mut self.endpoints[connection.endpoint];
+        endpoint.count -= 1;
+        endpoint.usable.retain(|number| *number != connection.number);
+        connection
+    }
+
+    fn dial(&mut self, index: usize, now_ns: u64, effects: &mut dyn ClientEffects) {
+        let connection = &mut self.connections[index];
+        let timeout_ns = match self.policy.map_timeout_ns {
+            Some(timeout_ns) if connection.peer.lane == Lane::Map => timeout_ns,
+            _ => self.policy.connect_timeout_ns,
+        };
+        connection.state = State::Dialling(now_ns + timeout_ns);
+        effects.push(ClientEffect::Connect { conn: connection.number, address: connection.peer.address });
+        self.look_again_at(now_ns + timeout_ns);
+    }
+
+    fn limits(&self, peer: ConnectionTarget) -> Option<PoolLimits> {
+        match self.policy.connections {
+            Connections::Pooled(limits) if peer.lane == Lane::Pooled => Some(limits),
+            _ => None,
+        }
+    }
+
+    #[inline]
+    fn look_again_at(&mut self, at_ns: u64) {
+        self.deadline_ns = Some(self.deadline_ns.map_or(at_ns, |known| known.min(at_ns)));
+    }
+
+    #[inline]
     fn index(&self, conn: u32) -> Option<usize> {
         self.connections.binary_search_by_key(&conn, |connection| connection.number).ok()
     }
 
-    fn connection_to(
-        &mut self,
-        peer: ConnectionTarget,
-        deadline_ns: u64,
-        effects: &mut impl ClientEffects,
-    ) -> usize {
-        if let Some(index) = self.connections.iter().position(|connection| connection.peer == peer) {
-            return index;
-        }
-        let number = self.next;
-        self.next += 1;
-        let mut connection =
-            PooledConnection { number, peer, open: false, pending: VecDeque::new(), unsent: Vec::new() };
-        if peer.readonly {
-            connection.pending.push_back((PendingRequest::Prefix, deadline_ns));
-            connection.unsent.push(Command::new(["READONLY"]));
-        }
-        self.connections.push(connection);
-        effects.push(ClientEffect::Connect { conn: number, address: peer.address });
-        self.connections.len() - 1
+    /// The index of the endpoint for this target, which is added if it is new.
+    #[inline]
+    fn endpoint(&mut self, peer: ConnectionTarget) -> usize {
+        self.endpoints.iter().position(|endpoint| endpoint.peer == peer).unwrap_or_else(|| {
+            let line = VecDeque::new();
+            self.endpoints.push(Endpoint { peer, usable: Vec::new(), count: 0, line, failed_dials: None });
+            self.endpoints.len() - 1
+        })
     }
 }

@@ -18,7 +18,11 @@ pub(crate) struct Refresh {
     pause_ns: u64,
     /// The interval of periodic refreshes, in ns.
     every_ns: Option<u64>,
-    /// When the next periodic refresh is due, or one that was requested for later, in ns.
+    /// Whether a refresh that is wanted before `not_before_ns` is dropped.
+    drops_early: bool,
+    /// Whether a round begins with the first node, instead of a random one.
+    is_in_order: bool,
+    /// When the next periodic refresh is due, in ns.
     periodic_ns: Option<u64>,
     wanted: bool,
     under_way: bool,
@@ -27,21 +31,34 @@ pub(crate) struct Refresh {
     first: usize,
     /// The number of nodes that failed in this round.
     failed: usize,
+    /// The node with which a round does not begin.
+    avoided: Option<SocketAddr>,
 }
 
 impl Refresh {
     pub(crate) fn new(policy: &Policy) -> Refresh {
-        Refresh { pause_ns: policy.refresh_pause_ns, every_ns: policy.refresh_every_ns, ..Refresh::default() }
+        Refresh {
+            pause_ns: policy.refresh_pause_ns,
+            every_ns: policy.refresh_every_ns,
+            drops_early: policy.drops_early_refreshes,
+            is_in_order: policy.asks_nodes_in_order,
+            ..Refresh::default()
+        }
     }
 
     /// Requests a new map.
-    pub(crate) fn want(&mut self) {
-        self.wanted = true;
+    pub(crate) fn want(&mut self, now_ns: u64) {
+        self.wanted |= !self.drops_early || self.not_before_ns <= now_ns;
     }
 
-    /// Requests a new map for this time, in ns.
-    pub(crate) fn want_at(&mut self, at_ns: u64) {
-        self.periodic_ns = Some(self.periodic_ns.map_or(at_ns, |known| known.min(at_ns)));
+    /// Whether a refresh has been requested, and has not ended.
+    pub(crate) fn is_wanted(&self) -> bool {
+        self.wanted
+    }
+
+    /// Notes a node that has failed, so that another one is asked first.
+    pub(crate) fn avoid(&mut self, node: SocketAddr) {
+        self.avoided = Some(node);
     }
 
     /// When to ask a node, in ns; `None` if no new map is wanted.
@@ -62,7 +79,10 @@ impl Refresh {
         draw: &mut dyn FnMut(u32) -> u32,
     ) -> Option<SocketAddr> {
         if self.failed == 0 {
-            self.first = if known.is_empty() { 0 } else { draw(known.len() as u32) as usize };
+            self.first =
+                if known.is_empty() || self.is_in_order { 0 } else { draw(known.len() as u32) as usize };
+            self.first +=
+                usize::from(self.avoided.is_some() && known.get(self.first).copied() == self.avoided);
         }
         let others = seeds.iter().filter(|seed| !known.contains(seed));
         let candidates: Vec<SocketAddr> = known.iter().chain(others).copied().collect();
@@ -74,8 +94,9 @@ impl Refresh {
         Some(candidates[(self.first + self.failed) % candidates.len()])
     }
 
-    /// Notes that the node has no map or did not reply; `nodes` is the number of candidates.
-    pub(crate) fn failed(&mut self, now_ns: u64, nodes: usize) {
+    /// Notes that the node has no map or did not reply; `nodes` is the number of candidates. Returns whether all of
+    /// them have failed.
+    pub(crate) fn failed(&mut self, now_ns: u64, nodes: usize) -> bool {
         (self.under_way, self.wanted, self.periodic_ns) = (false, true, None);
         self.failed += 1;
         if self.failed >= nodes {
@@ -84,6 +105,7 @@ impl Refresh {
         } else {
             self.not_before_ns = self.not_before_ns.min(now_ns);
         }
+        self.failed == 0
     }
 
     /// Notes that a map arrived.
@@ -91,9 +113,10 @@ impl Refresh {
         *self = Refresh {
             not_before_ns: now_ns + self.pause_ns,
             periodic_ns: self.every_ns.map(|every| now_ns + every),
-            pause_ns: self.pause_ns,
-            every_ns: self.every_ns,
-            ..Refresh::default()
+            wanted: false,
+            under_way: false,
+            failed: 0,
+            ..*self
         };
     }
 }

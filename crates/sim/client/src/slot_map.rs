@@ -1,5 +1,4 @@
-//! The client's slot map: the owner of each slot, from CLUSTER SLOTS, CLUSTER SHARDS and redirections (CM-7, CM-8,
-//! RD-16).
+//! The client's slot map: the owner of each slot, from CLUSTER SLOTS, CLUSTER NODES and redirections (CM-7, RD-16).
 
 use std::net::{IpAddr, SocketAddr};
 use std::ops::RangeInclusive;
@@ -39,14 +38,16 @@ impl SlotMap {
         (!map.nodes.is_empty()).then_some(map)
     }
 
-    /// Parses a reply to CLUSTER SHARDS. A shard whose master is not `online` has no owner.
-    pub fn parse_shards(reply: &Reply, asked: SocketAddr) -> Option<SlotMap> {
-        let Reply::Array(shards) = reply else { return None };
+    /// Parses a reply to CLUSTER NODES. The map also has the nodes that have failed or serve no slot.
+    pub fn parse_nodes(reply: &Reply, asked: SocketAddr) -> Option<SlotMap> {
+        let lines: Vec<NodeLine<'_>> =
+            text(Some(reply))?.lines().filter_map(|it| NodeLine::read(it, asked)).collect();
         let mut map = SlotMap::default();
-        for shard in shards {
-            map.add_shard(shard, asked)?;
+        for line in &lines {
+            let replicas = lines.iter().filter(|it| it.master == line.id && !it.has_failed);
+            map.add_owner(&line.slots, Some(line.address), replicas.map(|it| it.address).collect());
         }
-        (!map.nodes.is_empty()).then_some(map)
+        lines.iter().any(|line| !line.slots.is_empty()).then_some(map)
     }
 
     /// Whether a reply to CLUSTER SLOTS gives a master's endpoint as a host name, or as `?` for lack of one.
@@ -82,6 +83,16 @@ impl SlotMap {
         &self.nodes
     }
 
+    /// The owners of slots, without duplicates; all nodes if no owner is known.
+    pub(crate) fn masters(&self) -> Vec<SocketAddr> {
+        let mut owns = vec![false; self.nodes.len()];
+        for (_, owner) in self.owners.iter().filter(|(_, owner)| *owner != NO_OWNER) {
+            owns[usize::from(*owner)] = true;
+        }
+        let has_owners = owns.contains(&true);
+        self.nodes.iter().zip(owns).filter(|(_, owns)| *owns || !has_owners).map(|(node, _)| *node).collect()
+    }
+
     /// Adds one entry of CLUSTER SLOTS: first slot, last slot, master, replicas …
     fn add_range(&mut self, range: &Reply, asked: SocketAddr) -> Option<()> {
         let Reply::Array(parts) = range else { return None };
@@ -91,30 +102,6 @@ impl SlotMap {
         let master = nodes.first().and_then(|node| node_address(node, asked));
         let replicas = nodes.iter().skip(1).filter_map(|node| node_address(node, asked));
         self.add_owner(&[slots], master, replicas.collect());
-        Some(())
-    }
-
-    /// Adds one entry of CLUSTER SHARDS: the slots of a shard in pairs, and its nodes.
-    fn add_shard(&mut self, shard: &Reply, asked: SocketAddr) -> Option<()> {
-        let Reply::Array(bounds) = field(shard, "slots")? else { return None };
-        let pair = |pair: &[Reply]| match pair {
-            [Reply::Integer(first), Reply::Integer(last)] => Some(slot(*first)?..=slot(*last)?),
-            _ => None,
-        };
-        let slots = bounds.chunks(2).map(pair).collect::<Option<Vec<_>>>()?;
-        let Reply::Array(nodes) = field(shard, "nodes")? else { return None };
-        let mut master = None;
-        let mut replicas = Vec::new();
-        for node in nodes.iter().filter(|node| text(field(node, "health")) == Some("online")) {
-            let Some(Reply::Integer(port)) = field(node, "port") else { return None };
-            let Some(ip) = text(field(node, "ip")).and_then(|ip| endpoint_ip(ip, asked)) else { continue };
-            let Ok(port) = u16::try_from(*port) else { continue };
-            match text(field(node, "role")) {
-                Some("master") => master = Some(SocketAddr::new(ip, port)),
-                _ => replicas.push(SocketAddr::new(ip, port)),
-            }
-        }
-        self.add_owner(&slots, master, replicas);
         Some(())
     }
 
@@ -167,23 +154,42 @@ fn slot(number: i64) -> Option<Slot> {
     u16::try_from(number).ok().and_then(Slot::new)
 }
 
-/// A field of a map, which RESP2 sends as a flat list of names and values.
-fn field<'a>(map: &'a Reply, name: &str) -> Option<&'a Reply> {
-    match map {
-        Reply::Map(pairs) => {
-            pairs.iter().find_map(|(key, value)| (text(Some(key)) == Some(name)).then_some(value))
-        }
-        Reply::Array(flat) => {
-            flat.chunks_exact(2).find_map(|pair| (text(Some(&pair[0])) == Some(name)).then_some(&pair[1]))
-        }
-        _ => None,
+/// One line of CLUSTER NODES.
+struct NodeLine<'a> {
+    id: &'a str,
+    address: SocketAddr,
+    has_failed: bool,
+    /// The ID of its master, or `-`.
+    master: &'a str,
+    slots: Vec<RangeInclusive<Slot>>,
+}
+
+impl<'a> NodeLine<'a> {
+    /// `None` for a node without an address.
+    fn read(line: &'a str, asked: SocketAddr) -> Option<NodeLine<'a>> {
+        let words: Vec<&str> = line.split(' ').collect();
+        let [id, address, flags, master, _, _, _, _, slots @ ..] = words.as_slice() else { return None };
+        let (ip, port) = address.split('@').next()?.rsplit_once(':')?;
+        let port = port.parse().ok().filter(|port| *port != 0)?;
+        // The marks of a slot that is being moved are no numbers, and so are left out.
+        let range = |word: &&str| {
+            let (first, last) = word.split_once('-').unwrap_or((word, word));
+            Some(slot(first.parse().ok()?)?..=slot(last.parse().ok()?)?)
+        };
+        Some(NodeLine {
+            id,
+            address: SocketAddr::new(endpoint_ip(ip, asked)?, port),
+            has_failed: flags.split(',').any(|flag| flag == "fail"),
+            master,
+            slots: slots.iter().filter_map(range).collect(),
+        })
     }
 }
 
 fn text(reply: Option<&Reply>) -> Option<&str> {
     match reply? {
         Reply::Bulk(bytes) => std::str::from_utf8(bytes).ok(),
-        Reply::Simple(text) => Some(text),
+        Reply::Simple(text) | Reply::Verbatim(text) => Some(text),
         _ => None,
     }
 }
@@ -259,36 +265,18 @@ mod tests {
     }
 
     #[test]
-    fn cm_8_shards_name_their_slots_in_pairs_and_a_master_that_failed_owns_nothing() {
-        let node = |port: i64, role: &str, health: &str| {
-            let fields = [
-                ("id", Reply::bulk("x")),
-                ("port", Reply::Integer(port)),
-                ("ip", Reply::bulk("10.0.0.1")),
-                ("role", Reply::bulk(role)),
-                ("health", Reply::bulk(health)),
-            ];
-            Reply::Array(fields.into_iter().flat_map(|(name, value)| [Reply::bulk(name), value]).collect())
-        };
-        let shard = |slots: &[i64], nodes| {
-            let slots = slots.iter().map(|slot| Reply::Integer(*slot)).collect();
-            Reply::Array(vec![
-                Reply::bulk("slots"),
-                Reply::Array(slots),
-                Reply::bulk("nodes"),
-                Reply::Array(nodes),
-            ])
-        };
-        let reply = Reply::Array(vec![
-            shard(&[0, 4, 9, 9], vec![node(7004, "replica", "online"), node(7001, "master", "online")]),
-            shard(&[5, 8], vec![node(7002, "master", "fail"), node(7005, "replica", "online")]),
-        ]);
-        let map = SlotMap::parse_shards(&reply, address("10.0.0.9:7009")).expect("a map");
+    fn a_map_from_cluster_nodes_keeps_a_master_that_has_failed() {
+        let lines = "a :7001@17001 myself,master - 0 0 3 connected 0-4 9 [5-<-b]\n\
+                     b 10.0.0.2:7002@17002 master,fail - 0 0 1 disconnected\n\
+                     c 10.0.0.3:7003@17003,name slave a 0 0 3 connected\n\
+                     d :0@0 master,noaddr - 0 0 2 disconnected 6\n";
+        let map = SlotMap::parse_nodes(&Reply::bulk(lines), address("10.0.0.9:7009")).expect("a map");
         let owner = |slot| Slot::new(slot).and_then(|slot| map.owner(slot));
-        assert_eq!([owner(0), owner(4), owner(9)], [Some(address("10.0.0.1:7001")); 3]);
-        assert_eq!([owner(5), owner(10)], [None; 2]);
-        assert_eq!(map.nodes().len(), 3);
-        assert_eq!(SlotMap::parse_shards(&Reply::ok(), address("10.0.0.9:7009")), None);
+        assert_eq!([owner(0), owner(4), owner(9)], [Some(address("10.0.0.9:7001")); 3]);
+        assert_eq!([owner(5), owner(6)], [None; 2]);
+        assert_eq!(map.masters(), [address("10.0.0.9:7001")]);
+        assert_eq!(map.nodes(), ["10.0.0.9:7001", "10.0.0.3:7003", "10.0.0.2:7002"].map(address));
+        assert_eq!(SlotMap::parse_nodes(&Reply::ok(), address("10.0.0.9:7009")), None);
     }
 
     #[test]

@@ -97,12 +97,8 @@ impl Workload {
         plan: &PlannedOperation,
         outcome: &OperationOutcome,
     ) -> Option<(PlannedOperation, u64)> {
-        if plan.takes_keys {
-            let numbers = match self.load.work {
-                WorkloadKind::Together | WorkloadKind::Transactions => self.keys.group_of(plan.number),
-                _ => plan.number..plan.number + 1,
-            };
-            numbers.for_each(|number| self.keys.key(number).is_written = false);
+        if plan.taken_keys > 0 {
+            self.keys.release(plan.number..plan.number + plan.taken_keys);
         }
         match (self.load.work, outcome) {
             (WorkloadKind::RateLimiter, OperationOutcome::Counted(1)) => Some((self.limit(plan), 0)),
@@ -150,15 +146,12 @@ impl Workload {
         self.element
     }
 
-    /// The key with this number, or the next one that is not being written; `None` if there is none.
-    fn free_key(&self, drawn: u32) -> Option<u32> {
-        (drawn..self.keys.count()).chain(0..drawn).find(|number| !self.keys.is_written(*number))
-    }
-
-    /// An operation on a numbered key. If no key is free to be written, the operation reads.
+    /// An operation on a numbered key.
     fn value(&mut self, drawn: u32, is_read: bool) -> PlannedOperation {
-        let free = if is_read { None } else { self.free_key(drawn) };
-        let Some(number) = free else { return self.get(drawn) };
+        if is_read {
+            return self.get(drawn);
+        }
+        let number = self.keys.writable(drawn..drawn + 1).start;
         let key = self.take(number);
         let name = Arc::clone(&key.name);
         let slot = key.slot;
@@ -183,7 +176,7 @@ impl Workload {
                 PlannedOperation::single(number, &name, slot, OperationKind::Set(value), command)
             }
         };
-        plan.taking_keys().followed_by(self.wait.as_ref())
+        plan.taking_keys(1).followed_by(self.wait.as_ref())
     }
 
     /// Reserves the key with this number and increments its value. No other write may start meanwhile.
@@ -225,11 +218,10 @@ impl Workload {
         }
     }
 
-    /// An operation on all keys with the same tag: a read, or a write with the same number for all. While they are
-    /// being written they are read.
+    /// An operation on all keys with the same tag: a read, or a write with the same number for all.
     fn several(&mut self, drawn: u32, is_read: bool) -> PlannedOperation {
         let numbers = self.keys.group_of(drawn);
-        let is_read = is_read || numbers.clone().any(|number| self.keys.is_written(number));
+        let numbers = if is_read { numbers } else { self.keys.writable(numbers) };
         let value = numbers.clone().map(|number| self.keys.key(number).last).max().unwrap_or(0) + 1;
         let part = |number: u32| {
             let key = self.keys.key(number);
@@ -245,7 +237,7 @@ impl Workload {
             WorkloadKind::Together => PlannedOperation::together(numbers.start, slot, parts, value),
             _ => PlannedOperation::transaction(numbers.start, slot, parts, value),
         };
-        if is_read { plan } else { plan.taking_keys().followed_by(self.wait.as_ref()) }
+        if is_read { plan } else { plan.taking_keys(numbers.len() as u32).followed_by(self.wait.as_ref()) }
     }
 
     /// Counts a hit in the present window of a user.
@@ -278,7 +270,7 @@ impl Workload {
 
     /// Stores a loaded value; `None` if another operation of this client is writing it.
     fn fill(&mut self, number: u32) -> Option<PlannedOperation> {
-        if self.keys.is_written(number) {
+        if self.keys.key(number).is_written {
             return None;
         }
         let for_ms = self.load.for_ms;
@@ -286,7 +278,7 @@ impl Workload {
         let kind = OperationKind::Fill { value: key.last, for_ms };
         let (unit, life) = lifetime(for_ms);
         let words = ["SET", &key.name, &key.last.to_string(), unit, &life];
-        Some(PlannedOperation::single(number, &key.name, key.slot, kind, Command::new(words)).taking_keys())
+        Some(PlannedOperation::single(number, &key.name, key.slot, kind, Command::new(words)).taking_keys(1))
     }
 
     /// The slot of a key, for tests.

@@ -9,6 +9,10 @@ use crate::record::Place;
 /// The circumstances of a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Circumstances {
+    /// The versions that the scenario gives its nodes, in words.
+    pub versions: String,
+    /// The profile of each client of the scenario, in words.
+    pub profiles: Vec<String>,
     /// The blocks that clients could notice, by node and then in order of time.
     pub blocks: Vec<(Place, Block)>,
     /// The periods in which a node loaded a file or its master's snapshot, in ns, in the same order. It answered LOADING
@@ -212,6 +216,8 @@ pub struct ClientValues {
     pub retries: u32,
     /// Whether a failed request makes it refresh its slot map.
     pub refreshes_on_error: bool,
+    /// Whether a request waits for the node to which it was routed first, and only a reconnect causes such a refresh.
+    pub queues_per_node: bool,
     /// The interval of its periodic refreshes, in ns.
     pub refresh_every_ns: Option<u64>,
     /// The minimum time between two refreshes, in ns.

@@ -146,6 +146,11 @@ pub struct Loss {
 }
 
 impl Loss {
+    /// Whether the client's own older write has overwritten it, which reports show apart from the lost writes.
+    pub fn is_late_write(&self) -> bool {
+        self.cause == LossCause::LateWrite
+    }
+
     /// The write, for people: `SET of order:17 = 4`.
     pub fn what(&self) -> String {
         let field = self.field.as_ref().map(|field| format!(" {field}")).unwrap_or_default();

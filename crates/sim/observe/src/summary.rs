@@ -97,6 +97,9 @@ pub struct Summary {
     pub client_failures: Vec<ClientFailure>,
     /// The lost writes, in the order of their acknowledgement.
     pub losses: Vec<Loss>,
+    /// The acknowledged writes that an older write of their own client overwrote when it arrived late. No node did anything
+    /// wrong, so they are not among the losses.
+    pub late_writes: Vec<Loss>,
     /// The state at the end: unserved slots, since when, and why.
     pub ending: Ending,
     /// The consistency of the client history, if it was checked.

@@ -325,6 +325,7 @@ fn results() -> Summary {
         ],
         client_failures: client_failures(),
         losses: vec![loss()],
+        late_writes: Vec::new(),
         ending: ending(),
         consistency: Some(consistency()),
         failovers: vec![failover()],
@@ -580,6 +581,7 @@ pub(crate) fn every_event() -> Vec<Event> {
         Event::ProbeFailed { failures: 3, answered: true, restarts: true },
         Event::ZoneAtRisk { zone: "b".into(), masters: 2, all_masters: 3, whole_shard: Some(node) },
         Event::ZoneRiskEnded { zone: "b".into() },
+        Event::ContainerRestarted { count: 1 },
         Event::InvalidReply { client: "c1".into(), excerpt: "old-value\\r\\n".into() },
         Event::ProbeRejected { reply: "NOAUTH Authentication required.".into() },
         Event::ReplicationError {

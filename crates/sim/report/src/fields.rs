@@ -257,6 +257,7 @@ pub fn fields(event: &Event, names: &Names) -> Map<String, Value> {
         ProbeFailed { failures, answered, restarts }
         ZoneAtRisk { zone, masters, all_masters, whole_shard }
         ZoneRiskEnded { zone }
+        ContainerRestarted { count }
         InvalidReply { client, excerpt }
         ProbeRejected { reply }
         ReplicationError { master, command, slot, error }

@@ -122,7 +122,8 @@ fn cluster_sections(page: &RunReport<'_>) -> Vec<Vec<String>> {
     if level.is_some() {
         sections.extend(programs::sections(summary, level, paint));
         let advice = crate::advice::section(summary, width, paint);
-        sections.extend([page.clients(), page.losses(), advice, page.history(), page.nodes()]);
+        let [lost, late] = page.losses();
+        sections.extend([page.clients(), lost, late, advice, page.history(), page.nodes()]);
         sections.extend(page.has_details().then(|| wrap_all(exemption_lines(summary), width)));
     }
     sections.push(page.section("servers", binaries::lines(&about.binaries, &summary.names)));
@@ -318,9 +319,11 @@ impl RunReport<'_> {
         self.section("cost of each fault", lines)
     }
 
-    fn losses(&self) -> Vec<String> {
+    fn losses(&self) -> [Vec<String>; 2] {
+        let run = self.summary;
         let most = if self.has_details() { usize::MAX } else { LOSSES_SHOWN };
-        self.section("lost writes", losses::lines(self.summary, second_digits(self.summary), most))
+        [("lost writes", &run.losses), ("late writes", &run.late_writes)]
+            .map(|(title, losses)| self.section(title, losses::lines(losses, run, second_digits(run), most)))
     }
 
     fn history(&self) -> Vec<String> {

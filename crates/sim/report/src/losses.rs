@@ -12,9 +12,9 @@ use crate::time::{millis_json, second_digits, stamp};
 
 /// Lines for each cause and acknowledging node: how many writes, the period, and the last one. Of more than `most` such
 /// groups, the smallest are only counted.
-pub(crate) fn lines(summary: &Summary, digits: usize, most: usize) -> Vec<String> {
+pub(crate) fn lines(losses: &[Loss], summary: &Summary, digits: usize, most: usize) -> Vec<String> {
     let mut groups: LiteMap<(LossCause, Option<Place>), Vec<&Loss>> = LiteMap::new();
-    for loss in &summary.losses {
+    for loss in losses {
         groups.entry((loss.cause, loss.acknowledged_by)).or_default().push(loss);
     }
     let group = |((cause, by), losses): (&(LossCause, Option<Place>), &Vec<&Loss>)| {
@@ -49,8 +49,9 @@ fn group_lines(
         }
         false => format!("is missing on {owner}"),
     };
+    let harm = if last.is_late_write() { "overwritten" } else { "lost" };
     let mut lines = vec![
-        format!("{} lost: {by} acknowledged {when}", counted_with_commas(losses.len() as u64, "write")),
+        format!("{} {harm}: {by} acknowledged {when}", counted_with_commas(losses.len() as u64, "write")),
         format!("    cause: {} ({})", cause.sentence(), cause.word()),
         format!("    example: {} {fate}", described(last, run)),
     ];

@@ -19,7 +19,7 @@ pub fn results(run: &Summary, binaries: &BinaryReport, until_ns: u64) -> Value {
     let findings = findings.iter().filter(|finding| finding.first.at_ns <= until_ns);
     let mut results = json!({
         "findings": findings.map(|finding| finding_json(finding, run, binaries)).collect::<Vec<_>>(),
-        "losses": losses::lines(run, second_digits(run), usize::MAX),
+        "losses": losses::lines(&[&run.losses[..], &run.late_writes].concat(), run, second_digits(run), usize::MAX),
         "unjudged": UnjudgedGroup::all_of(run).iter().map(UnjudgedGroup::clause).collect::<Vec<_>>(),
         "exemptions": exemption_lines(run),
         "programs": run.programs.iter().filter_map(|program| program_json(program, until_ns)).collect::<Vec<_>>(),

@@ -58,7 +58,7 @@ impl BenchCluster {
         scenario.cluster.settings = vec![("cluster-node-timeout".to_owned(), "5000".to_owned())];
         let client = |number: u32| ClientSpec {
             pacing: Pacing::Closed,
-            concurrency: UNDER_WAY,
+            concurrency: Some(UNDER_WAY),
             ..ClientSpec::named(&format!("c{number}"))
         };
         scenario.clients = (1..=clients).map(client).collect();

@@ -93,6 +93,7 @@ pub fn vocabulary() -> rcsim_scenario::Vocabulary<'static> {
         findings: &FINDINGS,
         weaknesses: rcsim_check::weakness_names(),
         real_servers: false,
+        has_binaries: false,
     }
 }
 

@@ -4,6 +4,8 @@
 
 use rcsim_protocol::key_hash::digest;
 
+/// The name of that key.
+pub(crate) const NAME: &str = "x-rcsim-checksum";
 const KEY: &str = "\n  \"x-rcsim-checksum\": ";
 
 /// The text of a scenario with its checksum. Comments may stand before its first brace.

@@ -16,6 +16,7 @@
 //! | `shape` | validates a tree against the table |
 //! | `read`, `timing` | reads the tree as a scenario, and checks references and times |
 //! | `settings`, `slips` | the settings of Redis, and values that are probably in the wrong unit |
+//! | `binary_settings` | the settings that the model lacks, and that only server binaries get |
 //! | `rules` | names of the rules that are switched off |
 //! | `typed` | parses actions that users type, such as `crash n1` |
 //! | `diagnostic`, `code` | errors and warnings, and their output |
@@ -28,6 +29,7 @@
 //! diagnostics.
 
 mod absent_servers;
+mod binary_settings;
 pub mod checksum;
 mod cli_call;
 pub mod code;
@@ -56,6 +58,7 @@ mod typed;
 mod words;
 
 pub use absent_servers::{ABSENT_VARIABLE, AbsentServers};
+pub use binary_settings::{BINARY_SETTING, may_be_new_setting};
 pub use cli_call::{CliCall, PretendedCluster, host_and_port, is_local};
 pub use code::{CODES, Code, explain};
 pub use diagnostic::{Colour, Diagnostic, Diagnostics, Severity};
@@ -83,6 +86,16 @@ use table::{SCENARIO, ValueKind};
 /// All errors in the text. Warnings alone are not an error; [`check`] returns them.
 pub fn parse(text: &str, name: &str, vocabulary: &Vocabulary<'_>) -> Result<Scenario, Diagnostics> {
     parse_with(text, name, vocabulary, &[])
+}
+
+/// Reads a scenario that rcsim is known to have saved, such as the one in the folder of a sweep. Its clients stay those
+/// of the release that saved it.
+///
+/// # Errors
+/// As [`parse`].
+pub fn parse_saved(text: &str, name: &str, vocabulary: &Vocabulary<'_>) -> Result<Scenario, Diagnostics> {
+    let (scenario, diagnostics) = read_text(text, name, vocabulary, &[], None, &|_| true);
+    scenario.ok_or(diagnostics)
 }
 
 /// Reads a scenario with overrides `(path, value)`, such as `("cluster.settings.cluster-node-timeout", "2s")`. Errors
@@ -118,16 +131,31 @@ pub fn check_with_files(
     overrides: &[(&str, &str)],
     files: Option<&dyn ScenarioFiles>,
 ) -> (Option<Scenario>, Diagnostics) {
+    read_text(text, name, vocabulary, overrides, files, &migrations::seems_saved)
+}
+
+fn read_text(
+    text: &str,
+    name: &str,
+    vocabulary: &Vocabulary<'_>,
+    overrides: &[(&str, &str)],
+    files: Option<&dyn ScenarioFiles>,
+    is_saved: &dyn Fn(&TreeNode) -> bool,
+) -> (Option<Scenario>, Diagnostics) {
     // Users of the library read their files themselves, and `read_to_string` keeps a byte order mark.
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
     let mut sources = vec![SourceText { name: name.to_owned(), text: text.to_owned() }];
     sources.extend(overrides.iter().map(overrides::source_of));
     let mut diagnostics = Diagnostics::new(sources);
     let scenario = source::read(text, 0, 0, &mut diagnostics).and_then(|mut root| {
+        if is_saved(&root) {
+            migrations::keep_old_clients(&mut root);
+        }
         for (index, option) in overrides.iter().enumerate() {
             overrides::apply(&mut root, index, option, &mut diagnostics);
         }
         redis_conf::apply(&mut root, files, &mut diagnostics);
+        binary_settings::mark(&mut root, vocabulary.has_binaries, &mut diagnostics);
         shape::check(&root, &ValueKind::Object(&SCENARIO), &mut diagnostics);
         shape::suggest_event_key(vocabulary.events, &mut diagnostics);
         // The reader skips values that have a diagnostic, so it needs all of them.

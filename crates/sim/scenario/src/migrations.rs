@@ -1,6 +1,7 @@
 //! Forms that earlier releases have stored or documented. Each is converted while it is read.
 
-use crate::model::{Action, ActionKind, Argument, Entry, Origin, ROLLOUT, Session, Target};
+use crate::model::{Action, ActionKind, Argument, Entry, Origin, Pacing, ROLLOUT, Session, Target};
+use crate::source::{TreeData, TreeNode};
 
 /// Before a name, as the first word of a `command`: the entry writes to the session of that name.
 const SESSION: &str = "session:";
@@ -66,4 +67,25 @@ pub(crate) fn origins_in_old_plan(timeline: &[Entry]) -> Option<Vec<Origin>> {
         last = (Some(number), origin);
     }
     Some(origins)
+}
+
+/// Whether a release before 0.7 has saved this file as one run. It then has a decimal seed in quotes or drawn entries,
+/// an id on every entry, and no checksum.
+pub(crate) fn seems_saved(root: &TreeNode) -> bool {
+    let entries = root.get("timeline").map(TreeNode::elements).unwrap_or_default();
+    let is_decimal =
+        |seed: &TreeNode| matches!(&seed.data, TreeData::Text(text) if text.parse::<u64>().is_ok());
+    (root.get("seed").is_some_and(is_decimal) || entries.iter().any(|entry| entry.get("origin").is_some()))
+        && entries.iter().all(|entry| entry.get("id").is_some())
+        && root.get(crate::checksum::NAME).is_none()
+}
+
+/// Gives the clients of a saved scenario the pacing that was the default before 0.7. Later releases always save that key.
+pub(crate) fn keep_old_clients(root: &mut TreeNode) {
+    let TreeData::Object(fields) = &mut root.data else { return };
+    let Some(clients) = fields.iter_mut().find(|field| field.key == "clients") else { return };
+    let TreeData::List(clients) = &mut clients.value.data else { return };
+    for client in clients.iter_mut().filter(|client| client.get("pacing").is_none()) {
+        *client = client.with("pacing", Pacing::Paced.word());
+    }
 }

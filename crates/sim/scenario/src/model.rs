@@ -25,6 +25,7 @@ mod included_bugs;
 mod lesson;
 mod log;
 mod lost_writes;
+mod models;
 mod nemesis;
 mod origin;
 mod outage;
@@ -49,7 +50,7 @@ pub use aim::{Aim, MessageAim};
 pub use audit::{AuditDemand, AuditShutdown};
 pub use client::{ClientSpec, Pacing, Profile, ReadsFrom, Spread, Wait, Workload};
 pub use cluster::{
-    ClockSpec, Cluster, ConfigFile, Member, MemberRole, NodeOverride, PublishedPort, SlotRange,
+    ClockSpec, Cluster, ConfigFile, Member, MemberRole, NodeOverride, PublishedPort, RestartPolicy, SlotRange,
 };
 pub use command::{Argument, ReplyPattern};
 pub use command_line::{CommandLine, OpenQuote};
@@ -196,8 +197,8 @@ impl Scenario {
         self.nemesis.as_ref().is_some_and(|nemesis| nemesis.faults.is_empty())
     }
 
-    /// This scenario as JSON text; [`parse`](crate::parse) reads it back to an equal value. Default values are left out. Ids
-    /// are always written, so that they do not change when an entry is removed.
+    /// This scenario as JSON text; [`parse`](crate::parse) reads it back to an equal value. Default values are left out,
+    /// except in clients. Ids are always written, so that they do not change when an entry is removed.
     pub fn to_json(&self) -> String {
         let mut keys = self.write_keys();
         if let Some((_, Json::Object(nemesis))) = keys.iter_mut().find(|(key, _)| key == "nemesis")
@@ -208,6 +209,9 @@ impl Scenario {
         }
         if let Some((_, Json::List(entries))) = keys.iter_mut().find(|(key, _)| key == "timeline") {
             self.write_origins(entries);
+        }
+        if let Some((_, clients)) = keys.iter_mut().find(|(key, _)| key == "clients") {
+            *clients = Json::List(self.clients.iter().map(ClientSpec::write_in_full).collect());
         }
         self.write_fork_time(&mut keys);
         self.write_stated_defaults(&mut keys);

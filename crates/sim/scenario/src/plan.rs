@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use rcsim_protocol::Gather;
 
-use crate::model::{Edge, Entry, Predecessor, Scenario, Span, When};
+use crate::model::{Aim, Edge, Entry, Predecessor, Scenario, Span, When};
 
 /// The entries of a timeline, with the same indexes. Clones share them.
 #[derive(Clone, Debug)]
@@ -36,6 +36,14 @@ impl Plan {
     /// The entry with this id.
     pub fn entry(&self, id: &str) -> Option<&Entry> {
         self.iter().find(|entry| entry.id == id)
+    }
+
+    /// Whether this `crash` says how long its nodes stay down, so that their restart policies do not apply. A drawn fault
+    /// always does.
+    pub fn keeps_down(&self, crash: &Entry) -> bool {
+        crash.aim == Some(Aim::Container)
+            || crash.origin.is_drawn()
+            || self.entry(&crate::read::restart_id(&crash.id)).is_some()
     }
 
     /// For each entry from index `first` on: the beginnings and ends that it waits for, each with the index of its entry.

@@ -32,6 +32,7 @@ use crate::source::TreeNode;
 use crate::suggest::nearest;
 
 pub use restart::restart_after;
+pub(crate) use restart::restart_id;
 pub(crate) use root::scenario;
 pub use target::parse_target;
 pub(crate) use timeline::{action_of, entry_ids};
@@ -47,6 +48,8 @@ pub struct Vocabulary<'a> {
     pub weaknesses: &'a [&'a str],
     /// Whether real servers can join, so that targets may name them: `real-8000`.
     pub real_servers: bool,
+    /// Whether server binaries run, which may have settings that the model lacks.
+    pub has_binaries: bool,
 }
 
 /// The state while a tree is read.

@@ -27,10 +27,12 @@ pub(crate) fn apply(root: &mut TreeNode, files: Option<&dyn ScenarioFiles>, diag
     let Some(key) = cluster.get(KEY).cloned() else { return };
     let Some(path) = key.text() else { return };
     let version = cluster.get("version").and_then(TreeNode::text);
+    let may_have_more = version.is_some_and(Version::may_be_unmeasured);
     let Some(version) = version.map_or(Some(Version::default()), Version::typed_or_stand_in) else { return };
     let files = files
         .ok_or(format!("cannot read {path}: only the command rcsim reads the files that a scenario names"));
-    let mut file = match files.and_then(|files| reading::read(files, Path::new(path), version)) {
+    let mut file = match files.and_then(|files| reading::read(files, Path::new(path), version, may_have_more))
+    {
         Ok(file) => file,
         Err(message) => {
             let error = diagnostics.error(code::BAD_CONF, key.place, message).at(&key.pointer);
@@ -102,7 +104,7 @@ fn choose(file: &mut Configuration, root: &TreeNode, version: Version, path: &st
 }
 
 /// The values of a key, anywhere in a tree.
-fn texts_of<'n>(key: &str, node: &'n TreeNode) -> Vec<&'n str> {
+pub(crate) fn texts_of<'n>(key: &str, node: &'n TreeNode) -> Vec<&'n str> {
     let items = if let TreeData::List(items) = &node.data { &items[..] } else { &[] };
     let below = items.iter().chain(node.fields().iter().map(|field| &field.value));
     below.flat_map(|node| texts_of(key, node)).chain(node.get(key).and_then(TreeNode::text)).collect()

@@ -297,7 +297,10 @@ fn settings() -> Json {
         ("type", Json::text("object")),
         ("description", Json::text("Settings by their names in redis.conf.")),
         ("properties", Json::Object(Settings::names().map(setting).collect())),
-        ("patternProperties", Json::object([("^(x-.*|\\$comment)$", Json::raw(true))])),
+        (
+            "patternProperties",
+            Json::object([("^(x-.*|\\$comment)$", Json::raw(true)), ("^binary:", Json::raw(true))]),
+        ),
         ("additionalProperties", Json::raw(false)),
     ])
 }

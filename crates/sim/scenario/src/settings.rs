@@ -11,7 +11,7 @@ use crate::model::Span;
 use crate::shape::is_free;
 use crate::source::{Field, TextRange, TreeData, TreeNode};
 use crate::suggest::nearest;
-use crate::{code, slips};
+use crate::{BINARY_SETTING, binary_settings, code, slips};
 
 /// The port of a node that the scenario gives none.
 const DEFAULT_PORT: u16 = 6379;
@@ -27,20 +27,21 @@ pub(crate) fn check(node: &TreeNode, diagnostics: &mut Diagnostics) {
         return;
     }
     for field in node.fields().iter().filter(|field| !is_free(&field.key)) {
-        match Settings::directive(&field.key) {
-            Some(directive) => check_value(field, directive, diagnostics),
-            None => unknown(field, diagnostics),
+        match (Settings::directive(&field.key), field.key.strip_prefix(BINARY_SETTING)) {
+            (Some(directive), _) => check_value(field, directive, diagnostics),
+            (None, Some(name)) => binary_settings::check(name, field, diagnostics),
+            (None, None) => unknown(field, diagnostics),
         }
     }
 }
 
 /// The settings of a checked object, with their canonical names and values.
 pub(crate) fn read(node: &TreeNode) -> Vec<(String, String)> {
-    let fields = node.fields().iter().filter(|field| !is_free(&field.key));
-    let known = fields.filter_map(|field| Some((Settings::directive(&field.key)?, field)));
-    known
-        .filter_map(|(directive, field)| Some((directive.name.to_owned(), value(field, directive).ok()?)))
-        .collect()
+    let pair = |field: &Field| match Settings::directive(&field.key) {
+        Some(directive) => Some((directive.name.to_owned(), value(field, directive).ok()?)),
+        None => binary_settings::read(field),
+    };
+    node.fields().iter().filter_map(pair).collect()
 }
 
 /// Checks that a server of this version takes all settings of a checked object.
@@ -151,7 +152,7 @@ fn unknown(field: &Field, diagnostics: &mut Diagnostics) {
     let message = format!("the setting \"{}\" is unknown, or not simulated", field.key);
     let help = match nearest(&field.key, names()) {
         Some(known) => format!("did you mean \"{known}\"?"),
-        None => "`rcsim list settings --all` lists the supported settings".to_owned(),
+        None => "`rcsim list settings --all` lists the supported settings; with --server, a binary also gets others".to_owned(),
     };
     diagnostics.error(code::UNKNOWN_SETTING, field.key_place, message).at(&field.value.pointer).help(help);
 }
@@ -181,16 +182,20 @@ fn ends_cluster_mode_later(field: &Field, directive: &Directive) -> bool {
 }
 
 /// The value in the form of CONFIG GET, or why it is refused.
-fn value(field: &Field, directive: &Directive) -> Result<String, String> {
-    let text = match &field.value.data {
-        TreeData::Flag(flag) => if *flag { "yes" } else { "no" }.to_owned(),
-        TreeData::Number(text) | TreeData::Text(text) | TreeData::Bare(text) => text.clone(),
-        _ => return Err(format!("expected text, a number or a flag, found {}", field.value.describe())),
-    };
-    let text = in_unit(&text, directive.unit)?;
+pub(crate) fn value(field: &Field, directive: &Directive) -> Result<String, String> {
+    let text = in_unit(&text(field)?, directive.unit)?;
     let mut settings = DEFAULTS.clone();
     settings.set(directive.name, &text).map_err(|error| error.reason.to_string())?;
     Ok(settings.get(directive.name).unwrap_or(text))
+}
+
+/// The value of a setting as text.
+pub(crate) fn text(field: &Field) -> Result<String, String> {
+    match &field.value.data {
+        TreeData::Flag(flag) => Ok(if *flag { "yes" } else { "no" }.to_owned()),
+        TreeData::Number(text) | TreeData::Text(text) | TreeData::Bare(text) => Ok(text.clone()),
+        _ => Err(format!("expected text, a number or a flag, found {}", field.value.describe())),
+    }
 }
 
 /// A duration with a unit becomes the number that a setting counts; other text stays.

@@ -9,6 +9,7 @@ use crate::interpreter::{CommandOutcome, Flow, Interpreter, Running, Settings, l
 use crate::machine::{Call, DETACHED, Dialect, Folder, STAYS, Writer};
 use crate::options::Options;
 use crate::parser::{OVER_LIMIT, SyntaxError, parse, parse_lines};
+use crate::processes::MAIN_PROCESS;
 use crate::redirection::Stream;
 use crate::syntax::{ShellCommand, visit_commands};
 use crate::variables::Variables;
@@ -167,6 +168,7 @@ impl Interpreter {
             input: Some(input).filter(|text| !text.is_empty()),
             out,
             err,
+            is_foreground: self.process == MAIN_PROCESS,
             shared: Arc::clone(&self.shared),
             folder: self.folder.clone(),
             process: locked(&self.shared.processes).new_id(),

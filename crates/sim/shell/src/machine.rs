@@ -97,6 +97,8 @@ pub struct Call {
     pub out: Writer,
     /// The command's standard error.
     pub err: Writer,
+    /// Whether the script waits for it, unlike for a job that it has started with `&`.
+    pub is_foreground: bool,
     pub(crate) shared: Arc<Shared>,
     pub(crate) folder: String,
     pub(crate) process: u32,

@@ -89,6 +89,13 @@ pub enum WorldEvent {
         /// The step.
         step: ProbeStep,
     },
+    /// The restart policy of a node takes its next step.
+    Restart {
+        /// The node.
+        place: Place,
+        /// The step.
+        step: RestartStep,
+    },
     /// The zones are compared with the roles of the nodes.
     CheckZones,
 }
@@ -104,6 +111,21 @@ pub enum ApplicationTimer {
     Acknowledge(u32),
     /// The node learns how many bytes wait for room in the connection with this number.
     OutputBuffer(u32),
+}
+
+/// A step of a restart policy.
+#[derive(Clone, Copy, Debug)]
+pub enum RestartStep {
+    /// The process has just ended.
+    Decide {
+        /// Whether it ended in another way than by a normal shutdown.
+        has_failed: bool,
+    },
+    /// Starts a new process.
+    Start {
+        /// Counts the processes of the host; nothing is started if another one has run meanwhile.
+        incarnation: u32,
+    },
 }
 
 /// A step of a liveness probe.

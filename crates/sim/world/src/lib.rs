@@ -17,6 +17,7 @@
 //! | `terminals` | hosts that run redis-cli, shell scripts and applications, or carry a client outside the simulation |
 //! | [`real_servers`] | real processes that are members of the cluster |
 //! | `faults` | executes timeline entries, and undoes their faults |
+//! | `restarts` | restart policies, which start a process that has ended again |
 //! | `probes` | the liveness probe, which restarts nodes that fail it |
 //! | `zones` | the latency between zones, and the zones whose loss would stop the cluster |
 //! | `setup` | the cluster at time 0 |
@@ -37,6 +38,7 @@ mod payload;
 mod probes;
 mod quantities;
 pub mod real_servers;
+mod restarts;
 mod servers;
 mod setup;
 mod terminals;

@@ -6,7 +6,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 /// The modules of `src`, from the bottom up. Each may use only the modules before it.
-const LAYERS: [&str; 16] = [
+const LAYERS: [&str; 17] = [
     "payload",
     "quantities",
     "event",
@@ -20,13 +20,14 @@ const LAYERS: [&str; 16] = [
     "real_servers",
     "faults",
     "probes",
+    "restarts",
     "zones",
     "setup",
     "world",
 ];
 
 /// The types that hold the state of a part, each with the file that declares it.
-const STATE_TYPES: [(&str, &str); 21] = [
+const STATE_TYPES: [(&str, &str); 22] = [
     ("servers/binaries.rs", "Binaries"),
     ("world/mod.rs", "World"),
     ("io/addresses.rs", "Addresses"),
@@ -47,6 +48,7 @@ const STATE_TYPES: [(&str, &str); 21] = [
     ("real_servers/mod.rs", "RealServers"),
     ("faults/mod.rs", "Faults"),
     ("probes.rs", "Probes"),
+    ("restarts.rs", "Restarts"),
     ("zones.rs", "Zones"),
 ];
 

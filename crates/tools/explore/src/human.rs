@@ -139,6 +139,11 @@ impl SweepReport<'_> {
         format!("{} to {}{shard}, {how_far}", seeds.first(), seeds.last())
     }
 
+    /// The versions and the clients' profiles; empty if neither is simulated.
+    pub(crate) fn models(&self) -> String {
+        self.description.scenario.models_in_words(!self.description.binaries.is_empty())
+    }
+
     pub(crate) fn head(&self) -> Vec<String> {
         let rows = [
             ("scenario", self.description.scenario.name.clone()),
@@ -149,6 +154,9 @@ impl SweepReport<'_> {
             ),
         ];
         let mut rows: Vec<Vec<String>> = rows.map(|(name, value)| vec![name.to_owned(), value]).to_vec();
+        if !self.models().is_empty() {
+            rows.insert(1, vec!["models".to_owned(), self.models()]);
+        }
         if !self.description.binaries.is_empty() {
             rows.insert(1, vec!["servers".to_owned(), BinaryRecord::describe(&self.description.binaries)]);
         }

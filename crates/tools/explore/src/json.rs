@@ -27,6 +27,8 @@ pub fn to_json(description: &SweepDefinition, swept: &Swept, command: &dyn Fn(u6
     let mut object = json!({
         "format": FORMAT,
         "scenario": description.scenario.name,
+        "version": description.binaries.is_empty().then(|| description.scenario.versions_in_words()),
+        "profiles": Vec::from_iter(description.scenario.clients.iter().map(|client| client.profile.in_words())),
         "first_seed": seeds.first().to_string(),
         "seeds": seeds.count(),
         "done": tally.runs,
@@ -138,8 +140,8 @@ mod tests {
         };
         assert_eq!(
             keys(&value),
-            "format scenario first_seed seeds done complete verdict exit verdicts findings known_weaknesses expected sim_ms \
-             events coverage damage judgement"
+            "format scenario version profiles first_seed seeds done complete verdict exit verdicts findings \
+             known_weaknesses expected sim_ms events coverage damage judgement"
         );
         assert_eq!(
             keys(&value["findings"][0]),

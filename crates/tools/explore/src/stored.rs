@@ -57,5 +57,5 @@ impl From<StoredKeyCount> for KeyCount {
 
 /// Parses a scenario that is stored as a string within another file.
 pub(crate) fn scenario(text: &str) -> Result<Scenario, &'static str> {
-    rcsim_scenario::parse(text, "scenario", &rcsim_runner::vocabulary()).map_err(|_| INVALID)
+    rcsim_scenario::parse_saved(text, "scenario", &rcsim_runner::vocabulary()).map_err(|_| INVALID)
 }

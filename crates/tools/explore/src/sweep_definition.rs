@@ -139,7 +139,7 @@ impl SweepDefinition {
         if !value["format"].as_u64().is_some_and(|format| (1..=FORMAT).contains(&format)) {
             return Err(FolderError::OtherFormat { path: folder.to_owned(), version });
         }
-        let parsed = rcsim_scenario::parse(scenario, "scenario.json", &rcsim_runner::vocabulary());
+        let parsed = rcsim_scenario::parse_saved(scenario, "scenario.json", &rcsim_runner::vocabulary());
         let scenario = parsed.map_err(|diagnostics| {
             let first = diagnostics.iter().find(|it| it.severity == Severity::Error);
             damaged(&folder.join("scenario.json"), first.map_or("it is not a scenario", |it| &it.message))

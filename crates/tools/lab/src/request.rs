@@ -144,7 +144,8 @@ fn run_of(request: &Value) -> Result<RunInput, String> {
     let scenario = match &request["scenario"] {
         Value::String(text) => scenario(text)?,
         Value::Null => return Err("the request needs a \"scenario\"".to_owned()),
-        built => read_scenario(&built.to_string(), first_error)?,
+        // The page has it from the lab, or from a link of an earlier release.
+        built => read_scenario(&built.to_string(), rcsim_scenario::parse_saved, first_error)?,
     };
     let seed = request["seed"].as_str().map(str::parse);
     let seed = seed.unwrap_or(Ok(1)).map_err(|_| "the seed is a number of 64 bits, such as 7".to_owned())?;
@@ -153,7 +154,7 @@ fn run_of(request: &Value) -> Result<RunInput, String> {
 
 /// Reads a scenario that fits into the lab.
 pub(crate) fn scenario(text: &str) -> Result<Scenario, String> {
-    read_scenario(text, |wrong| wrong.render(Colour::Plain))
+    read_scenario(text, rcsim_scenario::parse, |wrong| wrong.render(Colour::Plain))
 }
 
 /// The first error as a sentence. The reader never sees the JSON that the page builds, so quoting it would not help.
@@ -166,11 +167,17 @@ fn first_error(wrong: &Diagnostics) -> String {
     format!("{}{label}{help}", error.message)
 }
 
-fn read_scenario(text: &str, describe: fn(&Diagnostics) -> String) -> Result<Scenario, String> {
+type Parser = fn(&str, &str, &rcsim_scenario::Vocabulary<'_>) -> Result<Scenario, Diagnostics>;
+
+fn read_scenario(
+    text: &str,
+    parse: Parser,
+    describe: fn(&Diagnostics) -> String,
+) -> Result<Scenario, String> {
     if text.len() > SCENARIO_BYTES {
         return Err(format!("the scenario has {} bytes: allowed are {SCENARIO_BYTES}", text.len()));
     }
-    let read = rcsim_scenario::parse(text, "the scenario", &rcsim_runner::vocabulary());
+    let read = parse(text, "the scenario", &rcsim_runner::vocabulary());
     let scenario = read.map_err(|wrong| describe(&wrong))?;
     check_fit(&scenario)?;
     Ok(scenario)

@@ -15,7 +15,7 @@ use super::real_server::{BUS_OFFSET, RealServer, free_ports};
 /// How servers that can be compared begin to tell their version, and the profile of the simulated node for each.
 const PROFILES: &[(&str, Version)] = &[
     ("Redis server v=7.0.15 ", Version::Redis70),
-    ("Redis server v=7.2.", Version::Redis74),
+    ("Redis server v=7.2.", Version::Redis72),
     ("Redis server v=7.4.", Version::Redis74),
     ("Redis server v=8.", Version::Redis8),
     ("Valkey server v=8.1.", Version::Valkey81),

@@ -178,7 +178,7 @@ fn writer() -> ClientSpec {
         keys: KEYS,
         near: Some("n1".to_owned()),
         // It holds its rate, as the measuring client did: a round trip takes longer here than over loopback.
-        concurrency: 64,
+        concurrency: Some(64),
         ..ClientSpec::named(CLIENT)
     }
 }

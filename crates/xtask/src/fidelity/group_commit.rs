@@ -35,7 +35,7 @@ fn writes_per_second(clients: u32, fsync: Span, seed: u64) -> f64 {
     scenario.network.latency = Distribution::Constant(Span::from_micros(20));
     scenario.clients = vec![ClientSpec {
         pacing: Pacing::Closed,
-        concurrency: clients,
+        concurrency: Some(clients),
         reads: Ratio::ZERO,
         ..ClientSpec::named("writers")
     }];

@@ -208,9 +208,9 @@ mod tests {
 
     #[test]
     fn a_version_is_not_called_free_of_a_bug_because_one_run_does_not_show_it() {
-        let shown = ShownBugs::from([("X-13", vec![true, true, true, true, true, false])]);
+        let shown = ShownBugs::from([("X-13", vec![true, true, true, true, true, true, false])]);
         let text = version_table(&shown).split_whitespace().collect::<Vec<_>>().join(" ");
-        assert!(text.contains("X-13 yes yes yes yes yes yes* none"), "{text}");
+        assert!(text.contains("X-13 yes yes yes yes yes yes yes* none"), "{text}");
         let [late_vote, slotless] = ["X-13", "FD-01"].map(|id| rcsim_runner::bug(id).expect("a bug"));
         let latest = Some(Version::Valkey91);
         assert!(is_left(late_vote, latest, &[false]) && !is_left(slotless, latest, &[false]));
@@ -219,9 +219,9 @@ mod tests {
 
     #[test]
     fn each_weakness_has_a_row_with_its_cure_even_without_a_scenario() {
-        let shown = ShownBugs::from([("EL-07", vec![true, true, true, false, false, false])]);
+        let shown = ShownBugs::from([("EL-07", vec![true, true, true, true, false, false, false])]);
         let text = version_table(&shown).split_whitespace().collect::<Vec<_>>().join(" ");
-        assert!(text.contains("EL-07 yes yes yes – – – Valkey 8.0"), "{text}");
+        assert!(text.contains("EL-07 yes yes yes yes – – – Valkey 8.0"), "{text}");
         assert!(text.contains("X-2 yes*") && !text.contains("EL-01"), "{text}");
         let cured = object(rcsim_runner::bug("EL-01").expect("a bug"), &shown);
         assert!(cured["shown-in"] == json!([]) && cured["not-run"].is_string(), "{cured}");

@@ -61,6 +61,8 @@ fn served(node: &NodeSummary, written: Option<&NodeOverride>) -> NodeOverride {
         without: written.without,
         clock: written.clock,
         ephemeral: written.ephemeral,
+        restart_policy: written.restart_policy,
+        most_restarts: written.most_restarts,
         ..NodeOverride::default()
     }
 }

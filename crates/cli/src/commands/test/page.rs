@@ -95,6 +95,7 @@ impl Rerun<'_> {
             text: finding.failure.scenario.clone(),
             imported: None,
             defaults: Vec::new(),
+            has_binaries: false,
         };
         // The scenario may come from a stored search, so it is read like a file, which cannot bring its own program. It has
         // the ports already.

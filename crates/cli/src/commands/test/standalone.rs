@@ -31,7 +31,13 @@ pub(super) fn source_if_alone(arguments: &TestArguments) -> Option<ScenarioSourc
         "nodes": [{ "name": "n1", "published": published }],
     });
     let text = json!({ "name": "no faults", "cluster": cluster, "end": "timeline" }).to_string();
-    Some(ScenarioSource { name: "built in".to_owned(), text, imported: None, defaults: Vec::new() })
+    Some(ScenarioSource {
+        name: "built in".to_owned(),
+        text,
+        imported: None,
+        defaults: Vec::new(),
+        has_binaries: false,
+    })
 }
 
 /// Adds the server beside a scenario's cluster, as a further extra node.

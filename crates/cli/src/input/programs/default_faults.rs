@@ -32,8 +32,13 @@ pub(super) fn without_file(
     terminal: &Terminal,
 ) -> Result<ScenarioSource, CommandError> {
     let text = json!({ "name": "no faults", "cluster": { "settings": { NODE_TIMEOUT: "2s" } } }).to_string();
-    let mut source =
-        ScenarioSource { name: "built in".to_owned(), text, imported: None, defaults: Vec::new() };
+    let mut source = ScenarioSource {
+        name: "built in".to_owned(),
+        text,
+        imported: None,
+        defaults: Vec::new(),
+        has_binaries: false,
+    };
     if let Some((until, keys)) = measure(&source, options, terminal)?.1 {
         let name = "faults that the cluster survives".to_owned();
         let values = [("name", name), ("until", until.to_string())];

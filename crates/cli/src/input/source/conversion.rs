@@ -112,7 +112,13 @@ fn scenario_text(
         local_ports: imported.local_ports,
         program_start: rcsim_scenario::Span::ZERO,
     });
-    Ok(ScenarioSource { name: source.name.clone(), text, imported, defaults: Vec::new() })
+    Ok(ScenarioSource {
+        name: source.name.clone(),
+        text,
+        imported,
+        defaults: Vec::new(),
+        has_binaries: false,
+    })
 }
 
 /// Lists what was ignored, by file, with the line of the first occurrence.

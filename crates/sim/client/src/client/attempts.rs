@@ -1,5 +1,7 @@
 //! Operations in progress.
 
+use std::cmp::Reverse;
+use std::collections::BinaryHeap;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
@@ -7,9 +9,9 @@ use rcsim_observe::OperationOutcome;
 
 use crate::error_reply::ErrorReply;
 use crate::exchange::FailureReason;
+use crate::libraries::{MapUse, Reaction, Route, Tries};
 use crate::planned_operation::PlannedOperation;
-use crate::policy::Policy;
-use crate::pool::ConnectionTarget;
+use crate::pool::{ConnectionTarget, Ticket};
 
 /// The error text of an operation that was sent once and has no reply yet.
 const NO_REPLY: &str = "no answer";
@@ -21,8 +23,12 @@ pub(super) struct Attempt {
     pub(super) plan: PlannedOperation,
     /// When the operation was first sent, in ns.
     pub(super) invoked_ns: Option<u64>,
-    /// During a pause: when it is to be sent (again), in ns.
-    resume_ns: Option<u64>,
+    /// What happens when its pause is over.
+    pub(super) next: Reaction,
+    /// Whether the present attempt begins with ASKING.
+    pub(super) is_asking: bool,
+    /// Whether the present attempt was sent, and waits for replies.
+    pub(super) is_sent: bool,
     /// The number of replies to the present attempt.
     pub(super) replies: usize,
     /// The first error reply of the present attempt.
@@ -39,10 +45,8 @@ pub(super) struct Attempt {
     pub(super) target: Option<ConnectionTarget>,
     /// Why the operation was last retried.
     pub(super) failure: Option<FailureReason>,
-    /// The number of retries.
-    pub(super) retries: u32,
-    /// The number of redirections.
-    pub(super) redirects: u32,
+    /// Its setbacks so far.
+    pub(super) tries: Tries,
     /// A write that was sent at least once without getting a reply.
     pub(super) may_have_effect: bool,
 }
@@ -52,7 +56,9 @@ impl Attempt {
         Attempt {
             plan,
             invoked_ns: None,
-            resume_ns: None,
+            next: Reaction { route: Route::ByMap, pause_ns: 0, map: MapUse::Keep },
+            is_asking: false,
+            is_sent: false,
             replies: 0,
             refusal: None,
             outcome: None,
@@ -61,25 +67,35 @@ impl Attempt {
             answered_by: None,
             target: None,
             failure: None,
-            retries: 0,
-            redirects: 0,
+            tries: Tries::default(),
             may_have_effect: false,
         }
     }
-}
 
-impl Attempt {
+    /// Forgets the replies to the previous attempt.
+    pub(super) fn begin(&mut self, peer: ConnectionTarget, is_asking: bool) {
+        self.target = Some(peer);
+        self.is_asking = is_asking;
+        self.replies = 0;
+        self.refusal = None;
+        self.outcome = None;
+        self.replicas = None;
+        self.told_ns = None;
+    }
+
+    /// Stops waiting for replies. Returns the outcome if the decisive reply has arrived, and only that to WAIT is missing.
+    pub(super) fn abandon_replies(&mut self) -> Option<OperationOutcome> {
+        let was_sent = std::mem::take(&mut self.is_sent);
+        if self.refusal.is_some() {
+            return None;
+        }
+        self.may_have_effect |= was_sent && self.outcome.is_none() && self.plan.kind.is_write();
+        self.outcome.take()
+    }
+
     /// The node to which it was sent last.
     pub(super) fn asked(&self) -> Option<SocketAddr> {
         self.target.map(|target| target.address)
-    }
-
-    /// When the operation has waited too long in the queue of its node, in ns; `None` if the policy has no such limit.
-    pub(super) fn queue_deadline_ns(&self, policy: &Policy) -> Option<u64> {
-        if !policy.queues_per_node {
-            return None;
-        }
-        self.invoked_ns.map(|at_ns| at_ns + policy.connect_timeout_ns)
     }
 
     /// What the operation is waiting for, or was waiting for until now.
@@ -97,81 +113,101 @@ impl Attempt {
     }
 }
 
-/// All operations in progress. Numbers are reused.
+/// Why an operation is looked at again.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Timer {
+    /// Its time limit is over.
+    Expire,
+    /// Its pause is over.
+    Resume,
+}
+
+/// All operations in progress.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Attempts {
-    /// Boxed, because they are large and move in and out.
-    places: Vec<Option<Box<Attempt>>>,
+    /// Each with the serial number of its latest ticket. Boxed, because they are large and move in and out.
+    places: Vec<(u32, Option<Box<Attempt>>)>,
     free: Vec<u32>,
-    /// No operation resumes before this, in ns.
-    resume_ns: Option<u64>,
+    /// The first belongs to an operation in progress; later ones may outlive theirs.
+    timers: BinaryHeap<Reverse<(u64, Ticket, Timer)>>,
 }
 
 impl Attempts {
     #[inline(always)]
-    pub(super) fn add(&mut self, attempt: Attempt) -> u32 {
-        let attempt = Box::new(attempt);
-        match self.free.pop() {
-            Some(number) => {
-                self.places[number as usize] = Some(attempt);
-                number
-            }
-            None => {
-                self.places.push(Some(attempt));
-                (self.places.len() - 1) as u32
-            }
-        }
+    pub(super) fn add(&mut self, attempt: Attempt) -> Ticket {
+        let place = self.free.pop().unwrap_or_else(|| {
+            self.places.push((0, None));
+            (self.places.len() - 1) as u32
+        });
+        let (serial, held) = &mut self.places[place as usize];
+        *serial = serial.wrapping_add(1);
+        *held = Some(Box::new(attempt));
+        Ticket { place, serial: *serial }
     }
 
-    pub(super) fn get_mut(&mut self, number: u32) -> Option<&mut Attempt> {
-        self.places.get_mut(number as usize)?.as_deref_mut()
+    #[inline]
+    pub(super) fn get_mut(&mut self, ticket: Ticket) -> Option<&mut Attempt> {
+        let (serial, held) = &mut self.places[ticket.place as usize];
+        if *serial == ticket.serial { held.as_deref_mut() } else { None }
+    }
+
+    pub(super) fn contains(&self, ticket: Ticket) -> bool {
+        let (serial, held) = &self.places[ticket.place as usize];
+        *serial == ticket.serial && held.is_some()
     }
 
     pub(super) fn iter(&self) -> impl Iterator<Item = &Attempt> {
-        self.places.iter().flatten().map(Box::as_ref)
+        self.places.iter().filter_map(|(_, held)| held.as_deref())
     }
 
     #[inline(always)]
-    pub(super) fn remove(&mut self, number: u32) -> Option<Box<Attempt>> {
-        let attempt = self.places.get_mut(number as usize)?.take()?;
-        self.free.push(number);
-        Some(attempt)
+    pub(super) fn remove(&mut self, ticket: Ticket) -> Option<Box<Attempt>> {
+        self.get_mut(ticket)?;
+        let attempt = self.places[ticket.place as usize].1.take();
+        self.free.push(ticket.place);
+        self.drop_ended_timers();
+        attempt
     }
 
     pub(super) fn len(&self) -> usize {
         self.places.len() - self.free.len()
     }
 
-    /// Schedules the operation to be sent (again).
-    pub(super) fn resume_at(&mut self, number: u32, at_ns: u64) {
-        if let Some(attempt) = self.get_mut(number) {
-            attempt.resume_ns = Some(at_ns);
-            self.resume_ns = Some(self.resume_ns.map_or(at_ns, |known| known.min(at_ns)));
+    /// Schedules what the library has decided for an operation.
+    pub(super) fn resume_at(&mut self, ticket: Ticket, next: Reaction, now_ns: u64) {
+        if let Some(attempt) = self.get_mut(ticket) {
+            attempt.next = next;
+            self.set_timer(ticket, Timer::Resume, now_ns + next.pause_ns);
         }
     }
 
-    /// No operation resumes before this, in ns.
-    pub(super) fn resume_ns(&self) -> Option<u64> {
-        self.resume_ns
+    pub(super) fn set_timer(&mut self, ticket: Ticket, timer: Timer, at_ns: u64) {
+        if self.contains(ticket) {
+            self.timers.push(Reverse((at_ns, ticket, timer)));
+        }
     }
 
-    /// Takes an operation whose pause is over.
-    pub(super) fn resumed(&mut self, now_ns: u64) -> Option<u32> {
-        if self.resume_ns.is_none_or(|at| at > now_ns) {
+    /// When the next timer is due, in ns.
+    #[inline]
+    pub(super) fn next_timer_ns(&self) -> Option<u64> {
+        self.timers.peek().map(|Reverse((at_ns, ..))| *at_ns)
+    }
+
+    /// Takes a timer that is due.
+    #[inline]
+    pub(super) fn due_timer(&mut self, now_ns: u64) -> Option<(Ticket, Timer)> {
+        if self.next_timer_ns()? > now_ns {
             return None;
         }
-        let over = |attempt: &Option<Box<Attempt>>| {
-            attempt.as_ref().is_some_and(|attempt| attempt.resume_ns.is_some_and(|at| at <= now_ns))
-        };
-        match self.places.iter().position(over) {
-            Some(place) => {
-                self.get_mut(place as u32).and_then(|attempt| attempt.resume_ns.take());
-                Some(place as u32)
-            }
-            None => {
-                self.resume_ns = self.places.iter().flatten().filter_map(|attempt| attempt.resume_ns).min();
-                None
-            }
+        let Reverse((_, ticket, timer)) = self.timers.pop()?;
+        self.drop_ended_timers();
+        Some((ticket, timer))
+    }
+
+    #[inline]
+    fn drop_ended_timers(&mut self) {
+        while self.timers.peek().is_some_and(|Reverse((_, ticket, _))| !self.contains(*ticket)) {
+            self.timers.pop();
         }
     }
 }

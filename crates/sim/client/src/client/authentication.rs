@@ -5,7 +5,7 @@ use rcsim_protocol::Reply;
 
 use super::{Client, ClientContext};
 use crate::exchange::{ClientEffect, ClientEffects};
-use crate::pool::PendingRequest;
+use crate::pool::Request;
 
 impl Client {
     /// Handles the reply to the password.
@@ -17,7 +17,7 @@ impl Client {
     ) {
         match reply {
             Reply::Error(text) => self.authentication_failed(conn, text, turn),
-            _ => self.pool.opened(conn, turn.now_ns, turn.effects),
+            _ => self.open(conn, turn),
         }
     }
 
@@ -30,17 +30,12 @@ impl Client {
         turn: &mut ClientContext<'_, impl ClientEffects>,
     ) {
         turn.effects.push(ClientEffect::Close { conn });
-        let Some(lost) = self.pool.remove(conn) else { return };
-        self.failure(turn.now_ns);
-        let mut before = None;
-        for request in lost.requests {
+        let Some((peer, requests)) = self.pool.give_up(conn) else { return };
+        self.connection_ended(peer, turn);
+        for request in requests {
             match request {
-                PendingRequest::Map => self.map_failed(why, turn.now_ns),
-                PendingRequest::Operation(number) if before != Some(number) => {
-                    before = Some(number);
-                    self.finish(number, OperationOutcome::Failed(why.into()), turn);
-                }
-                PendingRequest::Operation(_) | PendingRequest::AuthCommand | PendingRequest::Prefix => (),
+                Request::Map => self.map_failed(why, turn.now_ns),
+                Request::Operation(ticket) => self.finish(ticket, OperationOutcome::Failed(why.into()), turn),
             }
         }
     }

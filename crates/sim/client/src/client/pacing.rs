@@ -133,8 +133,8 @@ impl Client {
                 self.pacing.burst_left = self.setup.pace.burst.max(1);
             }
             let plan = self.workload.next(turn.now_ns, turn.draw);
-            let number = self.attempts.add(Attempt::new(plan));
-            self.send(number, turn);
+            let ticket = self.attempts.add(Attempt::new(plan));
+            self.send(ticket, turn);
         }
     }
 

@@ -7,13 +7,13 @@ use rcsim_protocol::Reply;
 
 use super::Client;
 use crate::exchange::ClientEffects;
+use crate::pool::Ticket;
 
 /// A reply to one command of an operation.
 #[derive(Clone, Copy)]
 pub(super) struct Answer<'a> {
     pub(super) conn: u32,
-    /// The number of the operation.
-    pub(super) number: u32,
+    pub(super) ticket: Ticket,
     pub(super) reply: &'a Reply,
     /// Whether an accepted ASKING applied to the command.
     pub(super) is_asking: bool,
@@ -23,7 +23,7 @@ impl Client {
     /// Reports a reply if it is a redirection. Call it before the operation counts the reply.
     #[cold]
     pub(super) fn report_redirection(&mut self, answer: Answer<'_>, effects: &mut dyn ClientEffects) {
-        let Some(attempt) = self.attempts.get_mut(answer.number) else { return };
+        let Some(attempt) = self.attempts.get_mut(answer.ticket) else { return };
         let Some(invoked_ns) = attempt.invoked_ns else { return };
         let plan = &attempt.plan;
         let Reply::Error(text) = answer.reply else {

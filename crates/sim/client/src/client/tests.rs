@@ -1,10 +1,13 @@
 //! Tests of the client; the test code plays the nodes.
 
+mod libraries;
 mod unanswered;
 
 use rcsim_observe::OperationKind;
 
 use super::*;
+use crate::exchange::ConnectionEnd;
+use crate::policy::Moved;
 
 const MS: u64 = 1_000_000;
 
@@ -218,7 +221,7 @@ fn lost_time_is_not_made_up_for() {
 #[test]
 fn several_operations_may_be_under_way() {
     let (mut driver, _) = ClientDriver::ready(|setup| setup.pace.concurrency = 2, 1);
-    assert_eq!(sent(&driver.wake_after(5 * MS)), [(0, "SET c1:1 1".to_owned())]);
+    assert_eq!(sent(&driver.wake_after(5 * MS)), [(0, "SET {c1:0}:spare:1 1".to_owned())]);
     assert_eq!(sent(&driver.wake_after(5 * MS)), []);
 }
 
@@ -310,10 +313,12 @@ fn a_bold_client_sends_again_what_was_not_answered_and_cannot_be_sure_of_a_refus
     let (mut driver, _) = ClientDriver::ready(|setup| setup.policy = policy(), 1);
     assert!(outcomes(&driver.input(ClientEvent::Closed(0, ConnectionEnd::Reset))).is_empty());
     driver.wake_after(25 * MS);
-    let effects = driver.input(ClientEvent::Connected(1));
-    assert!(sent(&effects).contains(&(1, "SET c1:0 1".to_owned())), "{effects:?}");
+    driver.input(ClientEvent::Connected(1));
+    assert_eq!(connects(&driver.input(ClientEvent::Reply(1, all_slots(1)))), [(2, 1)]);
+    let effects = driver.input(ClientEvent::Connected(2));
+    assert!(sent(&effects).contains(&(2, "SET c1:0 1".to_owned())), "{effects:?}");
     assert_eq!(
-        outcomes(&driver.input(ClientEvent::Reply(1, error("OOM too much")))),
+        outcomes(&driver.input(ClientEvent::Reply(2, error("OOM too much")))),
         [OperationOutcome::Unknown]
     );
 }
@@ -354,8 +359,9 @@ fn a_burst_is_pipelined_on_one_connection() {
 
 #[test]
 fn every_fifth_correction_of_redis_py_fetches_a_map() {
-    let policy = || crate::profile("redis-py").expect("a profile").policy.clone();
-    let (mut driver, _) = ClientDriver::ready(|setup| setup.policy = policy(), 1);
+    let redis_py = crate::profile("redis-py").expect("a profile").policy.clone();
+    let policy = crate::Policy { connections: crate::policy::Connections::Shared, ..redis_py };
+    let (mut driver, _) = ClientDriver::ready(|setup| setup.policy = policy, 1);
     let slot = rcsim_protocol::key_slot(b"c1:0");
     let mut fetched = Vec::new();
     for _ in 0..5 {
@@ -438,7 +444,7 @@ fn a_command_that_may_block_has_a_connection_of_its_own_and_is_not_sent_again() 
 fn redirections_of_jedis_are_tries() {
     let jedis = || crate::profile("jedis").expect("a profile").policy.clone();
     // Without a new map, whose reply would be among the others.
-    let policy = || crate::Policy { moved: Moved::Ignore, ..jedis() };
+    let policy = || crate::Policy { moved: Moved::Ignore, map_timeout_ns: None, ..jedis() };
     let (mut driver, _) = ClientDriver::ready(|setup| setup.policy = policy(), 1);
     let slot = rcsim_protocol::key_slot(b"c1:0");
     let mut moved = || driver.input(ClientEvent::Reply(0, error(&format!("MOVED {slot} 10.0.0.1:1"))));
@@ -446,41 +452,9 @@ fn redirections_of_jedis_are_tries() {
     assert_eq!(ended.iter().position(|ended| *ended), Some(4), "the fifth try is the last: {ended:?}");
 }
 
-#[test]
-fn node_redis_gives_up_what_it_has_sent_and_keeps_what_it_has_not() {
-    let policy = || crate::profile("node-redis").expect("a profile").policy.clone();
-    let reads = |setup: &mut ClientSetup| (setup.policy, setup.load.read_ratio) = (policy(), (1, 1));
-    let (mut driver, _) = ClientDriver::ready(reads, 1);
-    let lost = driver.input(ClientEvent::Closed(0, ConnectionEnd::Reset));
-    assert_eq!(outcomes(&lost), [OperationOutcome::Failed("connection reset".into())]);
-    assert_eq!(connects(&driver.wake_after(5 * MS)), [(1, 1)]);
-    assert_eq!(outcomes(&driver.input(ClientEvent::Closed(1, ConnectionEnd::Refused))), []);
-    assert_eq!(connects(&driver.wake_after(60 * MS)), [(2, 1)]);
-}
-
 fn with_profile(name: &str, port: u16) -> ClientDriver {
     let policy = crate::profile(name).expect("a profile").policy.clone();
     ClientDriver::ready(|setup| setup.policy = policy, port).0
-}
-
-#[test]
-fn node_redis_times_a_queued_command_out_after_five_seconds() {
-    let mut driver = with_profile("node-redis", 2);
-    driver.input(ClientEvent::Closed(1, ConnectionEnd::Refused));
-    assert_eq!(connects(&driver.wake_after(1_000 * MS)), [(2, 2)]);
-    assert_eq!(outcomes(&driver.wake_after(3_999 * MS)), []);
-    assert_eq!(outcomes(&driver.wake_after(MS)), [OperationOutcome::Failed("no connection in time".into())]);
-}
-
-#[test]
-fn node_redis_does_not_move_a_queued_command_to_the_new_master() {
-    let mut driver = with_profile("node-redis", 2);
-    driver.input(ClientEvent::Closed(1, ConnectionEnd::Refused));
-    driver.client.map = SlotMap::parse(&all_slots(1), address(1)).expect("a map");
-    assert_eq!(
-        outcomes(&driver.wake_after(60 * MS)),
-        [OperationOutcome::Failed("connection refused".into())]
-    );
 }
 
 #[test]
@@ -496,11 +470,4 @@ fn redis_py_makes_sixteen_attempts_in_400_ms_after_tryagain() {
         });
         assert_eq!((last, driver.now_ns), (Some(16), 400 * MS), "{name}");
     }
-}
-
-#[test]
-fn lettuce_6_connects_for_ten_seconds() {
-    let mut driver = with_profile("lettuce@6", 2);
-    let closes = [9_999, 1].map(|ms| driver.wake_after(ms * MS).contains(&ClientEffect::Close { conn: 1 }));
-    assert_eq!(closes, [false, true]);
 }

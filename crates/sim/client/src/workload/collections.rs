@@ -63,10 +63,10 @@ impl Workload {
         is_read: bool,
         draw: &mut dyn FnMut(u32) -> u32,
     ) -> PlannedOperation {
-        let free = if is_read { None } else { self.free_key(drawn) };
-        let Some(number) = free else {
+        if is_read {
             return self.single(drawn, OperationKind::Fields, &["HGETALL"], &[]);
-        };
+        }
+        let number = self.keys.writable(drawn..drawn + 1).start;
         let field: Arc<str> = format!("field:{}", draw(FIELDS)).into();
         let for_ms = self.load.for_ms;
         let (unit, life) = lifetime(for_ms);
@@ -78,7 +78,7 @@ impl Workload {
         ];
         let kind = OperationKind::SetField(FieldWrite { field, value, for_ms }.into());
         PlannedOperation::atomic(number, &key.name, key.slot, kind, commands)
-            .taking_keys()
+            .taking_keys(1)
             .followed_by(self.wait.as_ref())
     }
 

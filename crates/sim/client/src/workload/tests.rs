@@ -21,8 +21,11 @@ fn numbers_grow_and_a_register_has_one_writer_at_a_time() {
     let mut work = workload(WorkloadKind::Registers, |load| load.keys = 2);
     let first = work.next(0, &mut |_| 0);
     assert_eq!(words(&first), ["SET c1:0 1"]);
-    assert_eq!(words(&work.next(0, &mut |_| 0)), ["SET c1:1 1"]);
-    assert_eq!(words(&work.next(0, &mut |_| 0)), ["GET c1:0"]);
+    let second = work.next(0, &mut |_| 0);
+    assert_eq!((words(&second), second.slot), (vec!["SET {c1:0}:spare:1 1".to_owned()], first.slot));
+    assert_eq!(words(&work.next(0, &mut |_| 0)), ["SET {c1:0}:spare:2 1"]);
+    work.sequel(&second, &OperationOutcome::Written);
+    assert_eq!(words(&work.next(0, &mut |_| 0)), ["SET {c1:0}:spare:1 2"], "a spare is used again");
     assert!(work.sequel(&first, &OperationOutcome::Unknown).is_none());
     assert_eq!(words(&work.next(0, &mut |_| 0)), ["SET c1:0 2"]);
 }
@@ -31,6 +34,7 @@ fn numbers_grow_and_a_register_has_one_writer_at_a_time() {
 fn wait_follows_writes_only() {
     let mut work = workload(WorkloadKind::Registers, |load| (load.wait, load.keys) = (Some((1, 100)), 1));
     assert_eq!(words(&work.next(0, &mut |_| 0)), ["SET c1:0 1", "WAIT 1 100"]);
+    work.load.read_ratio = (1, 1);
     assert_eq!(words(&work.next(0, &mut |_| 0)), ["GET c1:0"]);
 }
 
@@ -46,7 +50,7 @@ fn keys_of_a_tag_are_written_together_with_one_number() {
     let mut work = workload(WorkloadKind::Together, |load| (load.keys, load.group) = (4, 2));
     let write = work.next(0, &mut |_| 0);
     assert_eq!(words(&write), ["MSET {c1:0}:0 1 {c1:0}:1 1"]);
-    assert_eq!(words(&work.next(0, &mut |_| 0)), ["MGET {c1:0}:0 {c1:0}:1"]);
+    assert_eq!(words(&work.next(0, &mut |_| 0)), ["MSET {c1:0}:0:spare:1 1 {c1:0}:1:spare:1 1"]);
     work.sequel(&write, &OperationOutcome::Unknown);
     assert_eq!(words(&work.next(0, &mut |_| 0)), ["MSET {c1:0}:0 2 {c1:0}:1 2"]);
 }
@@ -100,7 +104,11 @@ fn a_field_and_the_life_of_its_hash_are_set_together() {
     let mut work = workload(WorkloadKind::Hashes, |load| (load.keys, load.for_ms) = (1, 1500));
     let write = work.next(0, &mut |_| 0);
     assert_eq!(words(&write), ["MULTI", "HSET c1:0 field:0 1", "PEXPIRE c1:0 1500", "EXEC"]);
-    assert_eq!(words(&work.next(0, &mut |_| 0)), ["HGETALL c1:0"], "it has one writer at a time");
+    assert_eq!(
+        words(&work.next(0, &mut |_| 0))[1],
+        "HSET {c1:0}:spare:1 field:0 1",
+        "it has one writer at a time"
+    );
     work.sequel(&write, &OperationOutcome::Written);
     assert_eq!(words(&work.next(0, &mut |_| 0))[1], "HSET c1:0 field:0 2");
 }

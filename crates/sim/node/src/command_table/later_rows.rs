@@ -56,7 +56,7 @@ pub(super) const LATER_COMMANDS: &[(Change, Declaration)] = &[
     ),
     (
         DisksAreWaitedFor,
-        session("waitaof", 4, "blocking @connection", |node, client, command, cx| {
+        session("waitaof", 4, "noscript @connection", |node, client, command, cx| {
             node.server.waitaof_command(client, command, &mut node.data, cx)
         })
         .tips("request_policy:all_shards response_policy:agg_min"),

@@ -24,10 +24,11 @@ enum Revision {
 const REVISIONS: &[(Change, &str, Revision)] = &[
     (Change::RanksHaveScores, "zrank zrevrank", Arity(-3)),
     (Change::ScriptsMayWait, "blmove blpop brpop brpoplpush bzpopmax bzpopmin wait", RemoveFlags(Flags::NO_SCRIPT)),
-    (Change::ScriptsMayWait, "wait", AddFlags(Flags::BLOCKING)),
+    (Change::WaitsAreFlaggedBlocking, "wait waitaof", AddFlags(Flags::BLOCKING)),
+    (Change::WaitsAreFlaggedBlocking, "waitaof", RemoveFlags(Flags::NO_SCRIPT)),
     (Change::CommandInfoIsRevised, "command|getkeys command|getkeysandflags", Arity(-3)),
     (Change::CommandInfoIsRevised, "cluster|shards cluster|slots", AddFlags(Flags::LOADING)),
-    (Change::CommandInfoIsRevised, "sinterstore", Keys(result_and_all(1, "OW update"))),
+    (Change::SinterstoreOverwrites, "sinterstore", Keys(result_and_all(1, "OW update"))),
     (Change::CommandInfoIsRevised, "msetnx", Tips("")),
     (Change::CommandInfoIsRevised, "latency|reset", Tips("request_policy:all_nodes response_policy:agg_sum")),
     (

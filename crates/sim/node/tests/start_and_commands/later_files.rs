@@ -24,7 +24,14 @@ fn dv_83_a_version_refuses_fields_of_nodes_conf_that_it_does_not_understand() {
     for (field, readers) in [
         (
             "tls-port=0",
-            &[Version::Redis74, Version::Redis8, Version::Valkey81, Version::Valkey90, Version::Valkey91][..],
+            &[
+                Version::Redis72,
+                Version::Redis74,
+                Version::Redis8,
+                Version::Valkey81,
+                Version::Valkey90,
+                Version::Valkey91,
+            ][..],
         ),
         ("client-ipv4=127.0.0.1", &[Version::Valkey81, Version::Valkey90, Version::Valkey91]),
         (&secret, &[]),

@@ -478,7 +478,7 @@ declare! {
             why: SlotMigrationFailure = "Why.",
         },
     }
-    /// The platform around the nodes: liveness probes and zones.
+    /// The platform around the nodes: liveness probes, zones and restart policies.
     Operations {
         /// The node has failed its liveness probe.
         "probe-failed" ProbeFailed {
@@ -497,6 +497,10 @@ declare! {
         /// Losing the zone would no longer stop the cluster: it has fewer than half of the masters, and no whole shard.
         "zone-risk-ended" ZoneRiskEnded {
             zone: Arc<str> = "The zone.",
+        },
+        /// The node's restart policy started a new process, because the last one had ended.
+        "container-restarted" ContainerRestarted {
+            count: u32 = "The number of such restarts so far.",
         },
     }
     /// Replies that are wrong: invalid RESP of server binaries, replies that fail a probe, and errors of replicas.

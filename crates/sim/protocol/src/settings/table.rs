@@ -410,6 +410,12 @@ directives! {
         "which channels a new user may use (CM-36)";
     "acllog-max-len" => acllog_max_len: i64 = "128", Count(0, I64), AtRunTime, Live,
         "how many refusals ACL LOG keeps (CM-36)";
+    "dual-channel-replication-enabled" => dual_channel_replication_enabled: bool = "no", YesNo, AtRunTime, Live,
+        "the replica buffers the writes during a diskless full sync (DV-29)" since - Valkey80;
+    "repl-rdb-channel" => repl_rdb_channel: bool = "yes", YesNo, AtRunTime, Live,
+        "the replica buffers the writes during a diskless full sync (DV-29)" since Redis80 - (hidden);
+    "replica-full-sync-buffer-limit" => replica_full_sync_buffer_limit: u64 = "0", Bytes(0, I64), AtRunTime, Live,
+        "how much a replica buffers then; 0 means its hard output buffer limit (DV-29)" since Redis80 -;
     "masterauth" or "primaryauth" => masterauth: String = "", Text, AtRunTime, Live,
         "the password that a replica sends to its master";
     "masteruser" or "primaryuser" => masteruser: String = "", Text, AtRunTime, Live,

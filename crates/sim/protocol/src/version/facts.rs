@@ -15,6 +15,8 @@ pub enum Version {
     /// Redis 7.0.15.
     #[default]
     Redis70,
+    /// Redis 7.2.11.
+    Redis72,
     /// Redis 7.4.7.
     Redis74,
     /// Redis 8.6.2.
@@ -31,6 +33,7 @@ impl Version {
     /// All versions with their names in scenarios, and the releases that they model.
     pub const ALL: &'static [(Version, &'static str, &'static str)] = &[
         (Version::Redis70, "redis-7.0", "Redis 7.0.15"),
+        (Version::Redis72, "redis-7.2", "Redis 7.2.11"),
         (Version::Redis74, "redis-7.4", "Redis 7.4.7"),
         (Version::Redis8, "redis-8", "Redis 8.6.2"),
         (Version::Valkey81, "valkey-8.1", "Valkey 8.1.1"),
@@ -45,7 +48,8 @@ impl Version {
     const fn first_release(self) -> (u32, u32) {
         match self {
             Version::Redis70 => (7, 0),
-            Version::Redis74 => (7, 2),
+            Version::Redis72 => (7, 2),
+            Version::Redis74 => (7, 4),
             Version::Redis8 => (8, 0),
             Version::Valkey81 => (8, 1),
             Version::Valkey90 => (9, 0),
@@ -64,6 +68,16 @@ impl Version {
     /// Whether this version's family has no newer version.
     pub fn is_newest(self) -> bool {
         self == Version::of_release(self.family(), (u32::MAX, u32::MAX))
+    }
+
+    /// Whether the release of this version's family with these numbers may have settings that rcsim does not know.
+    pub fn is_unmeasured_release(self, numbers: [u32; 3]) -> bool {
+        super::release::Release::is_unmeasured(self.family(), numbers)
+    }
+
+    /// Whether a series of this version's family is newer than all measured ones.
+    pub fn is_after_measured_series(self, series: (u32, u32)) -> bool {
+        series > super::release::Release::newest(self.family()).series()
     }
 
     /// The version's name in scenarios.
@@ -88,6 +102,7 @@ impl Version {
     pub const fn numbers(self) -> (&'static str, &'static str) {
         match self {
             Version::Redis70 => ("7.0.15", "7.0.15"),
+            Version::Redis72 => ("7.2.11", "7.2.11"),
             Version::Redis74 => ("7.4.7", "7.4.7"),
             Version::Redis8 => ("8.6.2", "8.6.2"),
             Version::Valkey81 => ("8.1.1", "7.2.4"),
@@ -100,7 +115,7 @@ impl Version {
     pub const fn announced_flags(self) -> NodeFlags {
         let light = NodeFlags::LIGHT_PUBLISH.0 | NodeFlags::LIGHT_MODULE.0;
         match self {
-            Version::Redis70 | Version::Redis74 | Version::Redis8 => NodeFlags::NONE,
+            Version::Redis70 | Version::Redis72 | Version::Redis74 | Version::Redis8 => NodeFlags::NONE,
             Version::Valkey81 => NodeFlags(light),
             Version::Valkey90 | Version::Valkey91 => NodeFlags(light | NodeFlags::EXTENSIONS.0),
         }
@@ -112,7 +127,7 @@ impl Version {
             Version::Redis70 => 10,
             Version::Redis74 => 12,
             Version::Redis8 => 13,
-            Version::Valkey81 => 11,
+            Version::Redis72 | Version::Valkey81 => 11,
             Version::Valkey90 | Version::Valkey91 => 80,
         }
     }
@@ -124,6 +139,7 @@ impl Version {
             // No simulated node writes this one. It is accepted so that rcsim can read the data of a real Redis 8.8.
             Version::Redis8 => 14,
             Version::Redis70
+            | Version::Redis72
             | Version::Redis74
             | Version::Valkey81
             | Version::Valkey90
@@ -148,7 +164,7 @@ impl Version {
     /// The version's vendor.
     pub const fn family(self) -> ServerFamily {
         match self {
-            Version::Redis70 | Version::Redis74 | Version::Redis8 => ServerFamily::Redis,
+            Version::Redis70 | Version::Redis72 | Version::Redis74 | Version::Redis8 => ServerFamily::Redis,
             Version::Valkey81 | Version::Valkey90 | Version::Valkey91 => ServerFamily::Valkey,
         }
     }

@@ -64,29 +64,29 @@ impl Version {
         }
     }
 
-    /// The version that stands in for a release which is not simulated, such as `redis-7.2` or `valkey:8.1.3`. Whoever
+    /// The version that stands in for a release which is not simulated, such as `valkey-9.2` or `valkey:8.1.3`. Whoever
     /// uses it must tell the user, with [`Version::stand_in_warning`].
     pub fn stand_in_for(text: &str) -> Option<Version> {
         use ServerFamily::{Redis, Valkey};
-        const OTHER_SERIES: [(ServerFamily, (u32, u32)); 6] = [
-            (Redis, (7, 2)),
-            (Redis, (8, 0)),
-            (Redis, (8, 2)),
-            (Redis, (8, 4)),
-            (Redis, (8, 8)),
-            (Valkey, (8, 0)),
-        ];
-        let text = text.trim().to_ascii_lowercase();
-        let (family, rest) =
-            Version::EXTREMES.iter().find_map(|it| Some((it.family(), text.strip_prefix(it.server())?)))?;
-        let numbers = rest.trim_start_matches(['-', '_', ' ', ':']).split('.');
-        let numbers: Vec<u32> = numbers.map(|number| number.parse().ok()).collect::<Option<_>>()?;
+        const OTHER_SERIES: [(ServerFamily, (u32, u32)); 5] =
+            [(Redis, (8, 0)), (Redis, (8, 2)), (Redis, (8, 4)), (Redis, (8, 8)), (Valkey, (8, 0))];
+        let (family, numbers) = parse_release(text)?;
         let ([major, minor] | [major, minor, _]) = numbers[..] else { return None };
         let series = (major, minor);
-        let version = Version::of_release(family, (major, minor));
+        let version = Version::of_release(family, series);
         let is_known =
             parse_series(version.numbers().0) == series || OTHER_SERIES.contains(&(family, series));
-        (is_known && Version::typed(&text).is_none()).then_some(version)
+        let is_later = series > release::Release::newest(family).series();
+        ((is_known || is_later) && Version::typed(text).is_none()).then_some(version)
+    }
+
+    /// Whether a name such as `valkey-9.2`, `redis-8.6.7` or `redis-8` may mean a release whose settings rcsim does not
+    /// know. The name of a series means its measured release.
+    #[doc(hidden)]
+    pub fn may_be_unmeasured(text: &str) -> bool {
+        let Some((family, numbers)) = parse_release(text) else { return false };
+        let number = |index: usize, missing: u32| numbers.get(index).copied().unwrap_or(missing);
+        release::Release::is_unmeasured(family, [number(0, 0), number(1, u32::MAX), number(2, 0)])
     }
 
     /// [`Version::typed`], or else [`Version::stand_in_for`].
@@ -99,6 +99,15 @@ impl Version {
         let (_, name, release) = Version::ALL[Version::stand_in_for(text)? as usize];
         Some(format!("there is no model of {text}: simulated nodes behave like {release} ({name})"))
     }
+}
+
+/// The family and the numbers in a name such as `valkey:8.1.3`.
+fn parse_release(text: &str) -> Option<(ServerFamily, Vec<u32>)> {
+    let text = text.trim().to_ascii_lowercase();
+    let (family, rest) =
+        Version::EXTREMES.iter().find_map(|it| Some((it.family(), text.strip_prefix(it.server())?)))?;
+    let numbers = rest.trim_start_matches(['-', '_', ' ', ':']).split('.');
+    Some((family, numbers.map(|number| number.parse().ok()).collect::<Option<_>>()?))
 }
 
 /// The major and minor number of a release such as `7.2.4`. A missing part counts as 0.
@@ -248,7 +257,7 @@ mod tests {
         let with = |change| -> Vec<&str> {
             Version::ALL.iter().filter(|row| row.0.has(change)).map(|row| row.1).collect()
         };
-        assert_eq!(with(Change::HeadersAskForExtensions), ["redis-7.4", "redis-8"]);
+        assert_eq!(with(Change::HeadersAskForExtensions), ["redis-7.2", "redis-7.4", "redis-8"]);
         assert_eq!(
             with(Change::ForeignKeysAreDeleted),
             ["redis-8", "valkey-8.1", "valkey-9.0", "valkey-9.1"]
@@ -257,11 +266,23 @@ mod tests {
     }
 
     #[test]
+    fn a_later_release_gets_the_newest_model_and_may_have_other_settings() {
+        let stand_ins = ["valkey-9.2", "redis-8.10.2", "redis-7.3"].map(Version::stand_in_for);
+        assert_eq!(stand_ins, [Some(Version::Valkey91), Some(Version::Redis8), None]);
+        for unmeasured in ["valkey-9.2", "valkey-9.1.5", "redis-8.6.7", "redis-8.2", "redis-8"] {
+            assert!(Version::may_be_unmeasured(unmeasured), "{unmeasured}");
+        }
+        for measured in ["valkey-9.1", "redis-8.6.2", "redis-7.0.11", "redis-7.4"] {
+            assert!(!Version::may_be_unmeasured(measured), "{measured}");
+        }
+    }
+
+    #[test]
     fn a_release_gets_the_newest_version_that_is_not_newer() {
         use ServerFamily::{Redis, Valkey};
         for (family, release, expected) in [
             (Redis, (6, 2), Version::Redis70),
-            (Redis, (7, 2), Version::Redis74),
+            (Redis, (7, 2), Version::Redis72),
             (Redis, (8, 10), Version::Redis8),
             (Valkey, (7, 2), Version::Valkey81),
             (Valkey, (9, 0), Version::Valkey90),

@@ -50,6 +50,7 @@ impl Release {
     pub const fn of(version: Version) -> Release {
         match version {
             Version::Redis70 => Release::Redis70,
+            Version::Redis72 => Release::Redis72,
             Version::Redis74 => Release::Redis74,
             Version::Redis8 => Release::Redis86,
             Version::Valkey81 => Release::Valkey81,
@@ -68,6 +69,24 @@ impl Release {
         let family = Releases::of_family(Version::of_server(product, release));
         let closest = family.iter().rfind(|it| it.series() <= parse_series(release));
         closest.or(family.iter().next()).expect("each family has a release")
+    }
+
+    /// Whether a release with these numbers is newer than the measured one of its series, or than all of its family. It may
+    /// then have settings that rcsim does not know.
+    pub fn is_unmeasured(family: ServerFamily, [major, minor, patch]: [u32; 3]) -> bool {
+        let measured = || Releases::ALL.iter().filter(|it| it.family() == family);
+        match measured().find(|it| it.series() == (major, minor)) {
+            Some(release) => release.patch() < patch,
+            None => measured().any(|it| it.series() < (major, minor)),
+        }
+    }
+
+    /// The newest measured release of a family.
+    pub const fn newest(family: ServerFamily) -> Release {
+        match family {
+            ServerFamily::Redis => Release::Redis88,
+            ServerFamily::Valkey => Release::Valkey91,
+        }
     }
 
     /// The vendor.
@@ -124,11 +143,7 @@ impl Releases {
 
     /// A release and the later releases of its family.
     pub const fn since(first: Release) -> Releases {
-        let last = match first.family() {
-            ServerFamily::Redis => Release::Redis88,
-            ServerFamily::Valkey => Release::Valkey91,
-        };
-        Releases::between(first, last)
+        Releases::between(first, Release::newest(first.family()))
     }
 
     /// Two releases of one family, and all between them.
@@ -139,11 +154,13 @@ impl Releases {
     /// The releases that a simulated version stands for.
     pub const fn of(version: Version) -> Releases {
         match version {
-            Version::Redis74 => Releases::between(Release::Redis72, Release::Redis74),
             Version::Redis8 => Releases::since(Release::Redis80),
-            Version::Redis70 | Version::Valkey81 | Version::Valkey90 | Version::Valkey91 => {
-                Releases::only(Release::of(version))
-            }
+            Version::Redis70
+            | Version::Redis72
+            | Version::Redis74
+            | Version::Valkey81
+            | Version::Valkey90
+            | Version::Valkey91 => Releases::only(Release::of(version)),
         }
     }
 

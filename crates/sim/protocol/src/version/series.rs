@@ -6,7 +6,6 @@ use super::{Change, ServerFamily, Version, parse_series};
 /// The changes of the cluster protocol in which older releases differ from the version that stands in for them. A row has
 /// that version, and the first series that agrees with it.
 const DIFFERENCES: &[(Version, (u32, u32), &[Change])] = &[
-    (Version::Redis74, (7, 4), &[Change::TimeIsCachedEachTurn]),
     (
         Version::Redis8,
         (8, 4),

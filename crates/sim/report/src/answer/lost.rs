@@ -57,6 +57,13 @@ pub(super) fn lost(run: &Summary) -> AnswerRow {
         let evicted = if impact.evictions.is_some() { ", apart from evicted ones" } else { "" };
         row.lines[0].insert_str(0, &format!("no key of the data set{evicted}; "));
     }
+    if !run.late_writes.is_empty() {
+        let writes = counted_with_commas(run.late_writes.len() as u64, "write");
+        row.style = if row.style == Style::Good { Style::Doubt } else { row.style };
+        row.lines.push(format!(
+            "not counted: {writes} overwritten by an older one that arrived late (late-write)"
+        ));
+    }
     if impact.has_background_writes && !impact.has_client_writes {
         row.style = if row.style == Style::Good { Style::Doubt } else { row.style };
         row.lines.push("lost background writes are not counted, so add a client that writes".to_owned());

@@ -1,4 +1,4 @@
-//! Sentences for liveness probes and zones.
+//! Sentences for liveness probes, zones and restart policies.
 
 use rcsim_observe::{Event, Names};
 
@@ -23,6 +23,13 @@ pub(super) fn operations(event: &Event, names: &Names) -> Sentence {
             let why = "it has less than half of the masters, and no whole shard";
             say(Symbol::Up, Interest::Story, "", format!("zone {zone} is no longer a risk"), why)
         }
+        Event::ContainerRestarted { count } => say(
+            Symbol::Fault,
+            Interest::Story,
+            "is",
+            "restarted",
+            format!("by its restart policy, restart {count}"),
+        ),
         elsewhere => unreachable!("{} has another topic", elsewhere.name()),
     }
 }

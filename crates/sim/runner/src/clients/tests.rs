@@ -30,14 +30,14 @@ fn a_client_that_stays_with_a_dead_master_misses_its_availability() {
     );
     let held: Vec<Option<bool>> = run.expectations.iter().map(|it| it.held()).collect();
     assert_eq!(held, [Some(false), Some(true)], "{:?}", run.expectations);
-    // 50 a second since the crash, except for the last second.
-    assert!((7_850..=7_950).contains(&run.clients.unanswered), "{:?}", run.clients);
+    // A third of the 8,000 requests since the crash are for n1. They time out after a minute.
+    assert!((2_400..=2_900).contains(&(run.clients.failed + run.clients.unanswered)), "{:?}", run.clients);
     let [app] = run.availability.as_slice() else { panic!("{:?}", run.availability) };
     let clients = run.clients;
     let due = clients.ok + clients.failed + clients.unknown + clients.unanswered;
     assert_eq!((&*app.client, app.answered, app.operations), ("app", clients.ok, due));
-    assert_eq!(failures(&run, ClientFailureKind::Hanging), [(1, "connection refused")]);
-    let stuck = run.client_failures.iter().find(|failure| failure.kind == ClientFailureKind::NotSent);
+    assert_eq!(failures(&run, ClientFailureKind::Hanging), [(clients.unanswered, "connection refused")]);
+    let stuck = run.client_failures.iter().find(|failure| failure.kind == ClientFailureKind::Hanging);
     let node = stuck.and_then(|failure| failure.node).map(|node| run.names.place(node));
     assert_eq!(node.as_deref(), Some("n1"));
 }

@@ -3,7 +3,7 @@
 use rcsim_protocol::Version;
 use rcsim_protocol::settings::Release;
 use rcsim_scenario::{
-    ClientSpec, Cluster, DiskSpec, Distribution, Expectation, LostWrites, NetworkSpec, NodeOverride,
+    ClientSpec, Cluster, DiskSpec, Distribution, Expectation, LostWrites, NetworkSpec, NodeOverride, Pacing,
     ProcessSpec, Rate, Ratio, Scenario, Shift, SlotRange, Span,
 };
 
@@ -336,6 +336,8 @@ impl Setup {
             },
             keys,
             life: ms(dice.on_log_scale(200, 8000)),
+            // The drawn operator names each key that it migrates. Overlapping writes would add spare keys, which it leaves behind.
+            pacing: Pacing::Paced,
             ..ClientSpec::named(&self.clients[index])
         };
         if dice.one_in(6) {

@@ -93,7 +93,7 @@ fn a_fault_during_an_outage_overlaps_and_an_outage_may_not_end() {
 
 #[test]
 fn requests_that_a_stuck_client_never_sent_belong_to_the_time_in_which_they_were_due() {
-    let client = r#"{ "name": "app", "rate": "20/s", "timeout": "5s" }"#;
+    let client = r#"{ "name": "app", "pacing": "paced", "rate": "20/s", "timeout": "5s" }"#;
     let pause = |at| format!(r#"{{ "at": "{at}s", "pause": "all", "for": "1500ms" }}"#);
     let impact = impact(client, &format!("{}, {}", pause(2), pause(7)));
     assert!(impact.faults.iter().all(|fault| (27..=30).contains(&fault.not_served)), "{:?}", impact.faults);

@@ -114,6 +114,7 @@ impl Collected {
             availability: availability(&world.names().clients, &operations, &client_failures),
             client_failures,
             losses: end.losses,
+            late_writes: end.late_writes,
             ending: end.ending,
             consistency: end.consistency,
             failovers,
@@ -149,6 +150,7 @@ struct FinalState<'a> {
     /// The violations of invariants.
     findings: Vec<Finding>,
     losses: Vec<Loss>,
+    late_writes: Vec<Loss>,
     lost_keys: Option<LostKeys>,
     ending: Ending,
     faults: Vec<FaultLedger>,
@@ -186,6 +188,7 @@ impl<'a> FinalState<'a> {
             faults.push(crate::nemesis::idle_ledger());
         }
         let stale = stale_reads(operations, &losses, evictions);
+        let (late_writes, losses): (Vec<Loss>, Vec<Loss>) = losses.into_iter().partition(Loss::is_late_write);
         let unfinished = world.unfinished_operations(now_ns);
         let consistency = (options.history || expects_linearizability(scenario))
             .then(|| history::judge(operations, &unfinished, &stale, evictions, history::MAX_STEPS_PER_KEY));
@@ -197,6 +200,7 @@ impl<'a> FinalState<'a> {
             options,
             findings,
             losses,
+            late_writes,
             lost_keys,
             ending,
             faults,
@@ -327,7 +331,10 @@ fn catalogue() -> Vec<InvariantGuide> {
 }
 
 fn circumstances_of_plan(world: &World) -> Circumstances {
-    let mut all = Circumstances::default();
+    let scenario = world.scenario();
+    let profiles = scenario.clients.iter().map(|client| client.profile.in_words()).collect();
+    let mut all =
+        Circumstances { versions: scenario.versions_in_words(), profiles, ..Circumstances::default() };
     for entry in world.plan().iter() {
         let awaited = entry.when.request().map(|(filter, nth)| (entry.id.clone(), filter.to_string(), nth));
         all.awaited_requests.extend(awaited);

@@ -242,7 +242,7 @@ fn a_server_that_is_built_from_source_has_the_version_of_its_archive() {
     let dockerfile = "FROM debian\nARG V=7.2.4\nRUN wget https://example.org/redis-$V.tar.gz && make install\n\
                       CMD redis-server --cluster-enabled yes";
     let imported = accepted("services: {a: {build: .}}", &[("Dockerfile", dockerfile)]);
-    assert_eq!(imported.scenario.cluster.version.name(), "redis-7.4");
+    assert_eq!(imported.scenario.cluster.version.name(), "redis-7.2");
 }
 
 #[test]

@@ -624,8 +624,11 @@ mod tests {
             let has_restart = scenario.timeline.len() > 1;
             let has_length = variant.key("for").is_some() && !has_restart;
             assert_eq!((action.length().is_some(), action.length_mut().is_some()), (has_length, has_length));
-            // `child` excludes `for`, so its example is the default, which is not written.
-            for key in variant.keys.iter().filter(|key| !has_restart || !["for", "child"].contains(&key.name))
+            // `child` and `container` exclude `for`, so their example is the default, which is not written.
+            for key in variant
+                .keys
+                .iter()
+                .filter(|key| !has_restart || !["for", "child", "container"].contains(&key.name))
             {
                 assert!(written.contains(&format!("\"{}\": ", key.name)), "{} is lost: {written}", key.name);
             }

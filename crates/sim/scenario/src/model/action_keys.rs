@@ -2,7 +2,7 @@
 //!
 //! `restart` with a `version`, and `network` with `messages` or `count`, are variants of their own.
 //! `for` on a fault that ends a process, and the further changes of a restart, are only declared
-//! here: `read/restart.rs` reads them. Likewise `aim.rs` reads `child`, `skip` and `skip-bytes`.
+//! here: `read/restart.rs` reads them. Likewise `aim.rs` reads `child`, `container`, `skip` and `skip-bytes`.
 
 use rcsim_protocol::Version;
 use rcsim_protocol::bus::MessageKind;
@@ -24,6 +24,8 @@ object! {
         who: Target = required("crash", r#""n1""#).of(NODES_AND_TERMINALS),
         /// Kills only the forked child that is writing a snapshot or an append-only file, as the OOM killer may.
         child: bool = with_default("child", "false", "false"),
+        /// Kills the whole container, as `docker kill` does, so that the node stays down despite its `restart-policy`.
+        container: bool = with_default("container", "false", "false"),
         away: Option<Span> = away(),
     }
 }
@@ -50,7 +52,7 @@ object! {
 
 /// Converts between an action and its keys, of which the action lacks `away`.
 macro_rules! without_away {
-    ($($keys:ident { $($field:ident),+ } = $variant:ident $fields:tt $(without $flag:ident)?;)+) => {$(
+    ($($keys:ident { $($field:ident),+ } = $variant:ident $fields:tt $(without $($flag:ident)+)?;)+) => {$(
         impl From<$keys> for Action {
             fn from($keys { $($field),+, .. }: $keys) -> Action {
                 Action::$variant $fields
@@ -60,14 +62,14 @@ macro_rules! without_away {
         impl From<Action> for $keys {
             fn from(action: Action) -> $keys {
                 let Action::$variant $fields = action else { unreachable!("{action:?} has other keys") };
-                $keys { $($field),+, away: None $(, $flag: false)? }
+                $keys { $($field),+, away: None $($(, $flag: false)+)? }
             }
         }
     )+};
 }
 
 without_away! {
-    Crashing { who } = Crash(who) without child;
+    Crashing { who } = Crash(who) without child container;
     PoweringOff { who } = PowerOff(who);
     Stopping { who, grace } = Stop { who, grace };
 }

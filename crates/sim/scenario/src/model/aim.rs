@@ -8,6 +8,8 @@ use crate::source::TreeNode;
 pub enum Aim {
     /// A `crash` kills the forked child of the process, and not the process.
     Child,
+    /// A `crash` kills the container with the process, so that its restart policy does not apply.
+    Container,
     /// A `network` fault with a `count` lets some traffic pass first, or resets connections.
     Messages(MessageAim),
 }
@@ -44,6 +46,9 @@ impl Aim {
         if is_set(entry, "child") {
             return Some(Aim::Child);
         }
+        if is_set(entry, "container") {
+            return Some(Aim::Container);
+        }
         let fault = entry.get("network").filter(|fault| fault.get("count").is_some())?;
         let [skip, skip_bytes] = ["skip", "skip-bytes"].map(|key| fault.get(key)?.number()?.parse().ok());
         let resets = is_set(fault, "reset");
@@ -54,7 +59,8 @@ impl Aim {
     /// Adds its keys to those of its entry.
     pub(crate) fn write_into(self, entry: &mut Vec<(String, Json)>) {
         let Aim::Messages(MessageAim { skip, skip_bytes, resets }) = self else {
-            return entry.push(("child".to_owned(), Json::raw(true)));
+            let key = if self == Aim::Child { "child" } else { "container" };
+            return entry.push((key.to_owned(), Json::raw(true)));
         };
         if let Some((_, Json::Object(fault))) = entry.iter_mut().find(|(key, _)| key == "network") {
             // Without any of the keys, the fault would not end with its last message.

@@ -1,8 +1,9 @@
 //! The clients of a scenario.
 
 use super::{Rate, Ratio, Span};
+use crate::json::Json;
 use crate::keys::{completed, object, optional, required, with_default, words};
-use crate::table::{NAME, NODE_NAME, ValueKind};
+use crate::table::{NAME, NODE_NAME, Need, ValueKind};
 
 object! {
     /// A simulated cluster client, which follows redirections, times out and retries.
@@ -17,9 +18,10 @@ object! {
         /// How often it starts an operation. `pacing` decides what happens to those that are due while it is busy.
         pub rate: Rate = with_default("rate", r#""200/s""#, r#""10/s""#),
         /// When it starts the next operation.
-        pub pacing: Pacing = with_default("pacing", r#""paced""#, r#""open""#),
-        /// The most operations in flight at once. Those for the same node are pipelined.
-        pub concurrency: u32 = with_default("concurrency", "1", "16").of(ValueKind::Whole(1, 100_000)),
+        pub pacing: Pacing = with_default("pacing", r#""steady""#, r#""open""#),
+        /// The most operations in flight at once. By default a `steady` client has no limit; with another `pacing`, or
+        /// with `think`, the default is 1.
+        pub concurrency: Option<u32> = optional("concurrency", "16").of(ValueKind::Whole(1, 100_000)),
         /// How many operations it starts together.
         pub burst: u32 = with_default("burst", "1", "10").of(ValueKind::Whole(1, 10_000)),
         /// The start of its key names, by default its own name. Clients with the same prefix share their keys.
@@ -127,9 +129,9 @@ words! {
         ValkeyGlide = "valkey-glide",
         /// Lettuce 6 with its defaults: no topology refresh
         Lettuce6 = "lettuce@6",
-        /// redis-py 5 to 7
+        /// redis-py 7
         RedisPy7 = "redis-py@7",
-        /// go-redis 9.16 to 9.21
+        /// go-redis 9.21
         GoRedis921 = "go-redis@9.21",
     }
 }
@@ -137,7 +139,9 @@ words! {
 words! {
     /// When the operations of a client start.
     Pacing {
-        /// operations start at the given rate, and the client does not catch up after waiting
+        /// operations start at the given rate, however many are in flight, unless `concurrency` limits them
+        Steady = "steady",
+        /// operations start at the given rate, by default one at a time, and the client does not catch up after waiting
         Paced = "paced",
         /// each operation starts when the previous one ends; the rate is ignored
         Closed = "closed",
@@ -174,5 +178,30 @@ impl ClientSpec {
     /// A client with every default: 200 operations a second over 100 keys, half of them reads.
     pub fn named(name: &str) -> ClientSpec {
         ClientSpec { name: name.to_owned(), ..completed(r#"{ "name": "" }"#) }
+    }
+
+    /// The most operations in flight at once; `None` if there is no limit.
+    pub fn most_in_flight(&self) -> Option<u32> {
+        let keeps_its_rate = self.pacing == Pacing::Steady && self.think == Span::ZERO;
+        self.concurrency.or((!keeps_its_rate).then_some(1))
+    }
+
+    /// The client with the keys that have their defaults, so that a later release can change those.
+    pub(super) fn write_in_full(&self) -> Json {
+        let mut given = self.write_keys();
+        let with_value =
+            |key: &crate::table::Key| match (given.iter().position(|it| it.0 == key.name), key.need) {
+                (Some(index), _) => Some(given.swap_remove(index)),
+                (None, Need::Default(json)) => Some((key.name.to_owned(), Json::raw(json))),
+                (None, _) => None,
+            };
+        Json::Object(ClientSpec::OBJECT.keys.iter().filter_map(with_value).collect())
+    }
+}
+
+impl Profile {
+    /// Whether it imitates a library with which it was not compared, and so only follows that library's source.
+    pub const fn is_uncompared(self) -> bool {
+        matches!(self, Profile::Lettuce | Profile::LettuceAdaptive | Profile::Lettuce6)
     }
 }

@@ -39,6 +39,9 @@ object! {
         pub settings: Vec<(String, String)> = with_default("settings", "{}", r#"{ "cluster-node-timeout": "5s" }"#),
         /// The server version of the nodes.
         pub version: Version = with_default("version", r#""redis-7.0""#, r#""valkey-9.1""#),
+        /// The releases without a model of their own that a `version` has named. rcsim fills this in, so that reports and
+        /// saved scenarios keep their names.
+        pub releases: Vec<String> = optional("releases", r#"["valkey-9.2"]"#).of(ValueKind::List(0, &ValueKind::Text)),
         /// Safeguards to switch off on all nodes, which then differ from real servers. `rcsim rules` lists them.
         pub without: RuleSet = with_default("without", "[]", r#"["one-vote-per-epoch"]"#),
         /// A check that restarts the nodes that keep failing it.
@@ -103,6 +106,10 @@ object! {
         /// Whether each start replaces outdated addresses in its nodes.conf with the current ones, as Bitnami's images
         /// do.
         pub repairs_addresses: bool = with_default("repairs-addresses", "false", "true"),
+        /// Whether its process is started again when it has ended, as by Docker's `restart`.
+        pub restart_policy: RestartPolicy = with_default("restart-policy", r#""no""#, r#""always""#),
+        /// How often that happens at most.
+        pub most_restarts: Option<u32> = optional("most-restarts", "3").of(ValueKind::Whole(1, 1_000_000)),
         /// The lines of its nodes.conf at time 0, if the cluster is not `formed`. The nodes in them start with their
         /// links up and their replicas in sync.
         pub nodes_conf: Vec<String> = with_default(
@@ -113,6 +120,18 @@ object! {
         .of(ValueKind::List(0, &ValueKind::Text)),
         /// How long it has already been down when the run starts.
         pub down_for: Option<Span> = optional("down-for", r#""10min""#),
+    }
+}
+
+words! {
+    /// When the process of a node is started again without a `restart` entry.
+    RestartPolicy {
+        /// never
+        No = "no",
+        /// whenever it has crashed or exited
+        Always = "always",
+        /// the same, but not after a normal shutdown
+        OnFailure = "on-failure",
     }
 }
 

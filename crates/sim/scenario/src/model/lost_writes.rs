@@ -12,7 +12,7 @@ object! {
     pub struct LostWrites = "lost-acknowledged-writes" {
         /// The number.
         pub count: Count = required("lost-acknowledged-writes", r#"{ "at-most": 50 }"#),
-        /// Only writes that were lost for this reason count.
+        /// Only writes that were lost for this reason count. A `late-write` counts only if it is named here.
         pub because: Option<LossCause> = optional("because", r#""isolated-master""#),
         /// Only writes for which WAIT returned at least this number of replicas count. A run without any such write is
         /// inconclusive.
@@ -45,7 +45,7 @@ impl LostWrites {
 
     /// Whether this loss is one of those that it counts.
     pub fn counts(&self, loss: &Loss) -> bool {
-        let has_cause = self.because.is_none_or(|cause| loss.cause == cause);
+        let has_cause = self.because.map_or(!loss.is_late_write(), |cause| loss.cause == cause);
         has_cause && loss.replicas.unwrap_or(0) >= self.confirmed_by.unwrap_or(0)
     }
 }

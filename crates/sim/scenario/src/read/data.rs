@@ -1,6 +1,5 @@
 //! Checks the key `data` against the cluster.
 
-use rcsim_protocol::Settings;
 use rcsim_protocol::bulk::Weight;
 
 use super::Reading;
@@ -33,7 +32,6 @@ impl Reading<'_> {
             self.check_shard_data(node, data, &members);
             self.check_big_keys(node, data, &members);
             self.check_data_rates(node);
-            self.warn_of_second_channel(node, data, cluster);
         }
         // This setting acts only on these data.
         self.diagnostics.retain(|it| it.code != code::NO_EFFECT || !it.pointer.ends_with("-lazy-flush"));
@@ -107,23 +105,6 @@ impl Reading<'_> {
                 let message = format!("this rate must be at least {SLOWEST_RATE}");
                 self.refuse_data(code::OUT_OF_RANGE, &field.value, &message, "check the unit");
             }
-        }
-    }
-
-    /// A setting that a scenario names gets its own warning, but this one is on by default.
-    fn warn_of_second_channel(&mut self, node: &TreeNode, data: &DataSpec, cluster: &Cluster) {
-        const SETTING: &str = "repl-rdb-channel";
-        let has_writes = data.writes.is_some() || data.shards.iter().any(|shard| shard.writes.is_some());
-        let mut versions = cluster.nodes.iter().filter_map(|node| node.version).chain([cluster.version]);
-        let found =
-            versions.find(|version| Settings::directive(SETTING).is_some_and(|it| it.is_in(*version)));
-        if let Some(version) = found
-            && has_writes
-            && !cluster.settings.iter().any(|it| it.0 == SETTING)
-        {
-            let message = format!("{version} is simulated as with \"{SETTING}\": \"no\"");
-            let warning = self.diagnostics.warning(code::NO_EFFECT, node.place, message).at(&node.pointer);
-            warning.note("real replicas buffer writes during a full sync, so their masters need smaller output buffers");
         }
     }
 

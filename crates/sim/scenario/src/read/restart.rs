@@ -10,7 +10,7 @@ use crate::source::TreeNode;
 use crate::{code, settings};
 
 /// The id of the restart that ends a fault with `for`.
-pub(super) fn restart_id(fault: &str) -> String {
+pub(crate) fn restart_id(fault: &str) -> String {
     format!("{fault}-restart")
 }
 

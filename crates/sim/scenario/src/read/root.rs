@@ -1,6 +1,6 @@
 //! The whole scenario.
 
-use rcsim_protocol::Gather;
+use rcsim_protocol::{Gather, Version};
 
 use super::{Reading, Vocabulary, did_you_mean};
 use crate::code;
@@ -75,6 +75,12 @@ fn complete(scenario: &mut Scenario, root: &TreeNode) {
     super::nemesis::make_room_for_faults(scenario, root);
     scenario.complete_stated_defaults(root);
     scenario.complete_fork_time(root);
+    let named = crate::redis_conf::texts_of("version", root).into_iter().map(str::to_owned);
+    for release in named.filter(|text| Version::stand_in_for(text).is_some()) {
+        if !scenario.cluster.releases.contains(&release) {
+            scenario.cluster.releases.push(release);
+        }
+    }
     for host in std::mem::take(&mut scenario.hosts) {
         scenario.add_host(&host);
     }

@@ -25,15 +25,18 @@ pub(super) struct Configuration {
     pub(super) warnings: Vec<(String, &'static str)>,
 }
 
-/// The error says why a server of this version would not start.
+/// The error says why a server of this version would not start. With `may_have_more`, the scenario names a release
+/// whose settings were not measured.
 pub(super) fn read(
     files: &dyn ScenarioFiles,
     path: &Path,
     version: Version,
+    may_have_more: bool,
 ) -> Result<Configuration, String> {
     let mut start = ServerStart {
         files,
         version,
+        may_have_more,
         reader: ConfigReader::new(Releases::of(version)),
         found: Configuration {
             settings: Settings::of(version),
@@ -65,6 +68,7 @@ pub(super) fn read(
 struct ServerStart<'a> {
     files: &'a dyn ScenarioFiles,
     version: Version,
+    may_have_more: bool,
     reader: ConfigReader,
     found: Configuration,
     /// That of the first file.
@@ -119,6 +123,10 @@ impl ServerStart<'_> {
                     format!("{place} is left out: it is for a module, and modules are not simulated");
                 self.warn(message, "a real server starts only if it can load that module");
             }
+            Err(LineError::Unknown) if self.may_have_more && crate::may_be_new_setting(name) => {
+                let message = format!("{place} is left out: rcsim does not know its setting");
+                self.warn(message, "a later release may have it, and then may behave differently");
+            }
             Err(error) => {
                 let known =
                     Settings::directive(name).ok_or_else(|| self.refusal(place, "unknown setting"))?;
@@ -171,6 +179,9 @@ impl ServerStart<'_> {
     }
 
     fn refusal(&self, place: &str, why: &str) -> String {
-        format!("{} refuses {place}: {why}", self.version)
+        match self.may_have_more {
+            true => format!("rcsim's model {} refuses {place}: {why}", self.version),
+            false => format!("{} refuses {place}: {why}", self.version),
+        }
     }
 }

@@ -33,5 +33,6 @@ fn vocabulary() -> Vocabulary<'static> {
         findings: &FINDINGS,
         weaknesses: &WEAKNESSES,
         real_servers: false,
+        has_binaries: false,
     }
 }

@@ -28,7 +28,7 @@ pub(super) fn client_setup(
     let name: Arc<str> = Arc::from(spec.name.as_str());
     let interval_ns = match spec.pacing {
         Pacing::Closed => 0,
-        Pacing::Paced | Pacing::Open => spec.rate.interval().as_nanos(),
+        Pacing::Steady | Pacing::Paced | Pacing::Open => spec.rate.interval().as_nanos(),
     };
     ClientSetup {
         index,
@@ -36,7 +36,7 @@ pub(super) fn client_setup(
         pace: OperationPace {
             interval_ns,
             think_ns: spec.think.as_nanos(),
-            concurrency: spec.concurrency,
+            concurrency: spec.most_in_flight().unwrap_or(u32::MAX),
             burst: spec.burst,
             open: spec.pacing == Pacing::Open,
             patience_ns: OVERDUE_NS.max(MAX_TRIPS * longest_latency_ns(scenario))
@@ -70,7 +70,7 @@ pub(crate) fn client_policy(spec: &ClientSpec) -> Policy {
     let known = profile(spec.profile.word()).unwrap_or(&profiles()[0]);
     let mut policy = known.policy.clone();
     if let Some(timeout) = spec.timeout {
-        (policy.connect_timeout_ns, policy.timeout_ns) = (timeout.as_nanos(), timeout.as_nanos());
+        policy.set_timeout(timeout.as_nanos());
     }
     policy.retries = spec.retries.unwrap_or(policy.retries);
     policy.redirects = spec.redirects.unwrap_or(policy.redirects);

@@ -12,9 +12,11 @@ use crate::view::EntryRun;
 /// Sends SIGKILL to the target nodes and programs. The scenario's clients cannot be killed.
 pub(super) fn crash_targets(who: &Target, run: EntryRun, cx: &mut FaultContext<'_>) {
     let cluster = &mut cx.cluster;
+    let keeps_down = cluster.io.plan.keeps_down(&cluster.io.plan[run.entry]);
     for host in select_target_hosts(who, run, cluster) {
         let connections = match cluster.io.directory.role(host) {
-            HostRole::Node(place) => cluster.host(place).crash(),
+            HostRole::Node(place) if keeps_down => cluster.host(place).crash(),
+            HostRole::Node(place) => cluster.host(place).crash_process(),
             HostRole::Terminal(terminal) => cx.terminals[terminal].kill_program(cluster),
             HostRole::Client(_) | HostRole::RealServer(_) => None,
         };

@@ -184,6 +184,7 @@ impl<'a> HostHandle<'a> {
     /// Starts a process on a host that has none. The process boots after `startup_time`.
     pub(crate) fn start_process_after(&mut self, startup_time: Span) {
         self.cx.machine.state = ProcessState::Starting;
+        self.cx.machine.is_kept_down = false;
         let place = self.cx.place();
         let incarnation = self.cx.machine.incarnation;
         self.cx.schedule.after(startup_time, WorldEvent::Boot { place, incarnation });
@@ -311,8 +312,15 @@ impl<'a> HostHandle<'a> {
 
     // ---- signals and faults -----------------------------------------------------------------------------------
 
-    /// Sends SIGKILL. Returns the number of connections that were reset; `None` if the host has no process.
+    /// Sends SIGKILL, after which the node stays down. Returns the number of connections that were reset; `None` if the
+    /// host has no process.
     pub(crate) fn crash(&mut self) -> Option<u32> {
+        self.cx.machine.is_kept_down = true;
+        self.crash_process()
+    }
+
+    /// The same, but the node's restart policy applies.
+    pub(crate) fn crash_process(&mut self) -> Option<u32> {
         if self.cx.machine.is_down() {
             return None;
         }
@@ -324,6 +332,7 @@ impl<'a> HostHandle<'a> {
 
     /// Sends SIGTERM. A process that is still starting has no signal handler yet and ends at once.
     pub(crate) fn terminate(&mut self) {
+        self.cx.machine.is_kept_down = true;
         if self.cx.machine.state == ProcessState::Starting {
             self.cx.kill_process();
         }

@@ -63,6 +63,8 @@ pub(crate) struct Machine {
     pub(super) loads: Loads,
     pub(super) refusals: RefusalLog,
     pub(super) console_commands: LiteMap<ConnectionId, PendingCommand>,
+    /// Whether its process was ended on purpose, so that no restart policy applies.
+    pub(super) is_kept_down: bool,
     /// The last reply to the liveness probe, with its connection.
     pub(super) probe_reply: Option<Box<(ConnectionId, Reply)>>,
     /// The connections of probes whose next reply is that to AUTH.
@@ -126,6 +128,11 @@ impl Chance for NodeRandom {
 }
 
 impl Machine {
+    /// Whether its process was ended on purpose, so that no restart policy applies.
+    pub(crate) fn is_kept_down(&self) -> bool {
+        self.is_kept_down
+    }
+
     /// Creates a machine that has power and no process. `name` selects its random streams.
     pub(crate) fn new(
         name: &str,
@@ -165,6 +172,7 @@ impl Machine {
             console_commands: LiteMap::new(),
             probe_reply: None,
             probe_logins: Vec::new(),
+            is_kept_down: false,
             config_volume: None,
             crash_report: None,
             final_settings: None,

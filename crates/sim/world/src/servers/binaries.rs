@@ -10,7 +10,7 @@ use rcsim_protocol::settings::Release;
 use rcsim_protocol::{Settings, Version};
 use rcsim_scenario::{ConfigFile, Scenario};
 
-use super::configuration::{CONFIG_FILE, Configuration, settings_of_node};
+use super::configuration::{CONFIG_FILE, Configuration, given_settings, settings_of_node};
 use super::refusals::{check_model_is_not_needed, check_node, initial_version};
 use super::{ServerError, Servers, Transcript, closest_version};
 
@@ -109,6 +109,7 @@ impl Binaries {
             known_release.unwrap_or(Release::closest_to_server(&identity.product, &identity.release));
         node.configuration =
             Configuration::new(settings_of_node(scenario, &node.name, &node.changed_settings), release);
+        node.configuration.add_binary_settings(given_settings(scenario, &node.name, &node.changed_settings));
         let server = format!("{} {}", identity.product, identity.release);
         for setting in node.configuration.unknown_settings.clone() {
             self.add_note(format!("{server} has no setting {setting}, so it runs without it."));

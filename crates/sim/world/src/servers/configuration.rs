@@ -3,7 +3,7 @@
 use rcsim_protocol::Settings;
 use rcsim_protocol::settings::file::{quoted_if_needed, split};
 use rcsim_protocol::settings::{Release, Unit};
-use rcsim_scenario::Scenario;
+use rcsim_scenario::{BINARY_SETTING, Scenario};
 
 /// The path of redis.conf, if the scenario gives the nodes one.
 pub(crate) const CONFIG_FILE: &str = "/etc/redis.conf";
@@ -45,7 +45,7 @@ const IGNORED_PREFIXES: [&str; 19] = [
 /// The directives for one binary, each as its name and its values.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Configuration {
-    lines: Vec<(&'static str, Vec<String>)>,
+    lines: Vec<(String, Vec<String>)>,
     /// The settings of the scenario that the binary's release does not have.
     pub(super) unknown_settings: Vec<&'static str>,
 }
@@ -57,14 +57,27 @@ pub(super) fn settings_of_node<'a>(
     node: &str,
     changed: &'a [(String, String)],
 ) -> Vec<(&'static str, &'a str)> {
-    let own = scenario.cluster.node(node).into_iter().flat_map(|node| &node.settings);
     let mut settings: Vec<(&'static str, &str)> = Vec::new();
-    for (name, value) in scenario.cluster.settings.iter().chain(own).chain(changed) {
+    for (name, value) in given_settings(scenario, node, changed) {
         let Some(directive) = Settings::directive(name) else { continue };
         settings.retain(|(earlier, _)| *earlier != directive.name);
         settings.push((directive.name, value));
     }
     settings
+}
+
+/// All settings for a node in the order of their precedence, the weakest first.
+pub(super) fn given_settings<'a>(
+    scenario: &'a Scenario,
+    node: &str,
+    changed: &'a [(String, String)],
+) -> impl Iterator<Item = &'a (String, String)> {
+    let own = scenario.cluster.node(node).into_iter().flat_map(|node| &node.settings);
+    scenario.cluster.settings.iter().chain(own).chain(changed)
+}
+
+fn is_ignored(name: &str) -> bool {
+    IGNORED_PREFIXES.iter().any(|prefix| name.starts_with(prefix))
 }
 
 impl Configuration {
@@ -74,16 +87,16 @@ impl Configuration {
     ) -> Configuration {
         let mut configuration = Configuration::default();
         for (name, value) in DEFAULTS {
-            configuration.lines.push((name, vec![value.to_owned()]));
+            configuration.lines.push((name.to_owned(), vec![value.to_owned()]));
         }
         for (name, value) in settings {
-            let is_ignored = IGNORED_PREFIXES.iter().any(|prefix| name.starts_with(prefix))
+            let is_ignored = is_ignored(name)
                 || Settings::directive(name).is_some_and(|directive| directive.is_obsolete_in(release));
             match Settings::directive_in(release, name) {
                 _ if is_ignored => {}
                 Some(directive) => {
                     let lines = split_into_lines(name, directive.unit, value);
-                    configuration.lines.extend(lines.into_iter().map(|values| (name, values)));
+                    configuration.lines.extend(lines.into_iter().map(|values| (name.to_owned(), values)));
                 }
                 None => configuration.unknown_settings.push(name),
             }
@@ -91,14 +104,23 @@ impl Configuration {
         configuration
     }
 
+    /// Adds those of the settings that only binaries get. The binary itself judges them.
+    pub(super) fn add_binary_settings<'a>(&mut self, given: impl Iterator<Item = &'a (String, String)>) {
+        for (name, value) in given {
+            if let Some(name) = name.strip_prefix(BINARY_SETTING).filter(|name| !is_ignored(name)) {
+                self.lines.push((name.to_owned(), vec![value.clone()]));
+            }
+        }
+    }
+
     pub(super) fn to_arguments(&self) -> Vec<String> {
         let option =
-            |(name, values): &(&str, Vec<String>)| [vec![format!("--{name}")], values.clone()].concat();
+            |(name, values): &(String, Vec<String>)| [vec![format!("--{name}")], values.clone()].concat();
         self.lines.iter().flat_map(option).collect()
     }
 
     pub(super) fn to_file(&self) -> String {
-        let line = |(name, values): &(&str, Vec<String>)| {
+        let line = |(name, values): &(String, Vec<String>)| {
             let values: Vec<String> = values.iter().map(|value| quoted_if_needed(value)).collect();
             format!("{name} {}\n", values.join(" "))
         };

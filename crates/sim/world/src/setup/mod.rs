@@ -105,7 +105,9 @@ fn initial_settings<'a>(version: Version, lines: impl Iterator<Item = &'a (Strin
     let mut settings = Settings { cluster_enabled: true, port: DEFAULT_PORT, ..Settings::of(version) };
     let is_obsolete =
         |name: &str| Settings::directive(name).is_some_and(|it| it.is_obsolete_in(Release::of(version)));
-    for (name, value) in lines.filter(|(name, _)| !is_obsolete(name)) {
+    for (name, value) in
+        lines.filter(|(name, _)| !is_obsolete(name) && !name.starts_with(rcsim_scenario::BINARY_SETTING))
+    {
         settings
             .set(name, value)
             .unwrap_or_else(|error| panic!("the scenario was checked, but {name}: {error}"));

@@ -236,6 +236,12 @@ impl EventListener for Triggers {
     ) {
         if let (Event::Exited { .. } | Event::Crashed | Event::PoweredOff, Some(place)) = (event, place) {
             self.note_process_end(place, &io.plan, schedule);
+            let node = io.scenario.cluster.node(io.directory.name(host_of(place)));
+            if node.is_some_and(|node| node.restart_policy != rcsim_scenario::RestartPolicy::No) {
+                let has_failed = *event != Event::Exited { why: rcsim_observe::reason::ExitCause::Shutdown };
+                let step = crate::event::RestartStep::Decide { has_failed };
+                schedule.after(Span::ZERO, WorldEvent::Restart { place, step });
+            }
         }
         let name = event.name();
         let host = place.map(host_of);

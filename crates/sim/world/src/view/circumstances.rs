@@ -134,9 +134,10 @@ fn of_client(spec: &ClientSpec) -> ClientValues {
     let policy = client_policy(spec);
     ClientValues {
         profile: spec.profile.word(),
-        timeout_ns: Some(policy.timeout_ns).filter(|timeout_ns| *timeout_ns < ENDLESS_NS),
+        timeout_ns: Some(policy.reply_timeout_ns()).filter(|timeout_ns| *timeout_ns < ENDLESS_NS),
         retries: policy.retries,
-        refreshes_on_error: policy.refresh_on_error_ns.is_some(),
+        refreshes_on_error: policy.refreshes_on_error(),
+        queues_per_node: policy.queues_per_node(),
         refresh_every_ns: policy.refresh_every_ns,
         refresh_pause_ns: policy.refresh_pause_ns,
         reads_from_replicas: policy.read_from != ReadFrom::Master,

@@ -74,6 +74,14 @@ impl EventHandler for World {
                 let World { hosts, io, triggers, ledger, probes, .. } = self;
                 probes.take_step(place, step, &mut ClusterContext { hosts, io, triggers, ledger, schedule });
             }
+            WorldEvent::Restart { place, step } => {
+                let World { hosts, io, triggers, ledger, restarts, .. } = self;
+                restarts.take_step(
+                    place,
+                    step,
+                    &mut ClusterContext { hosts, io, triggers, ledger, schedule },
+                );
+            }
             WorldEvent::CheckZones => {
                 let World { hosts, io, triggers, ledger, zones, .. } = self;
                 zones.check(&mut ClusterContext { hosts, io, triggers, ledger, schedule });

@@ -32,6 +32,7 @@ use crate::host::{DiskTrap, Hosts};
 use crate::io::{CommandResult, EntryEdge, Io, RealServer, WireEncoder, host_of};
 use crate::probes::Probes;
 use crate::real_servers::{RealServers, RealServersHandle};
+use crate::restarts::Restarts;
 use crate::terminals::{
     ApplicationsHandle, ApplicationsView, ConnectOutcome, ConnectionStatus, ExternalClient,
     ExternalClientHandle, Terminals,
@@ -53,6 +54,7 @@ pub struct World {
     ledger: Ledger,
     faults: Faults,
     probes: Probes,
+    restarts: Restarts,
     zones: Zones,
     capture_encoder: WireEncoder,
     recounts: bookkeeping::Recounts,

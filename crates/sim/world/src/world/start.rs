@@ -11,6 +11,7 @@ use crate::host::Hosts;
 use crate::io::{Io, WireEncoder};
 use crate::probes::Probes;
 use crate::real_servers::RealServers;
+use crate::restarts::Restarts;
 use crate::servers::{Binaries, ServerError, Servers};
 use crate::setup::{self, Readiness, WarmUp};
 use crate::terminals::Terminals;
@@ -74,6 +75,7 @@ fn create_hosts(io: Io, unix_ms: Option<i64>) -> Engine<World> {
         real_servers: RealServers::default(),
         faults: Faults::default(),
         probes: Probes::default(),
+        restarts: Restarts::default(),
         zones: Zones::default(),
         capture_encoder: WireEncoder::default(),
         recounts: Recounts::default(),

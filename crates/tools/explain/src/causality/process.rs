@@ -15,6 +15,7 @@ pub(super) fn causes(event: &Event, past: &Past<'_>) -> Vec<usize> {
         Event::PoweredOff | Event::Paused | Event::Resumed | Event::ClockJumped { .. } => past.struck(),
         // The start has two causes: the timeline entry, and the previous end of the process.
         Event::Started { .. } => return past.struck().into_iter().chain(past.last_end_here()).collect(),
+        Event::ContainerRestarted { .. } => past.last_end_here(),
         Event::Exited { why } => return exited(*why, past),
         Event::ConfigSaved { .. } => past.last_here(is_worth_saving),
         Event::VoteSent { epoch } | Event::VoteUnsaved { epoch } => return vote_sent(*epoch, past),

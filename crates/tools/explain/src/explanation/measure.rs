@@ -162,7 +162,9 @@ impl Measure {
     pub(super) fn recurs(&self, run: &Summary, amount: u64) -> Option<bool> {
         let found = self.of(run)?;
         Some(match self {
-            Measure::LostWrites(explained) => run.losses.iter().any(|loss| explained.includes(loss)),
+            Measure::LostWrites(explained) => {
+                run.losses.iter().chain(&run.late_writes).any(|loss| explained.includes(loss))
+            }
             // Any other fault may cost a few requests or milliseconds at that time.
             _ => found > amount / 4,
         })

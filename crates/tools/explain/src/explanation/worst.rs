@@ -97,7 +97,7 @@ impl Incident {
     /// The incidents of a run, the worst first.
     pub(super) fn all(run: RecordedRun<'_>) -> Vec<Incident> {
         let mut all = Vec::from_iter(losses::of_keys(run));
-        all.extend(losses::of_writes(run, &|_| true));
+        all.extend(losses::of_writes(run, &run.summary.losses, &|_| true));
         all.extend(outages::incidents(run));
         all.extend(clients::incident(run));
         all.extend(operations::incidents(run));
@@ -135,7 +135,8 @@ impl Incident {
 
     /// The lost writes, explained by the largest group among those that count.
     pub(super) fn of_losses(run: RecordedRun<'_>, counts: &dyn Fn(&Loss) -> bool) -> Option<Incident> {
-        losses::of_writes(run, counts)
+        let of = |all| losses::of_writes(run, all, counts);
+        of(&run.summary.losses).or_else(|| of(&run.summary.late_writes))
     }
 
     /// The outage that was going on at a time.
@@ -164,7 +165,7 @@ impl Incident {
 
     /// Reads of old data: from a replica that lags, or else from a master that has lost writes.
     pub(super) fn of_stale_reads(run: RecordedRun<'_>) -> Option<Incident> {
-        clients::stale_reads(run).or_else(|| losses::of_writes(run, &|_| true))
+        clients::stale_reads(run).or_else(|| losses::of_writes(run, &run.summary.losses, &|_| true))
     }
 
     /// Whether both are about the same harm.

@@ -82,7 +82,7 @@ fn planned(head: &Value) -> Option<Comparison> {
     let variant = |(index, scenario): (usize, &Value)| {
         Some(Variant {
             values: plan.values.get(index)?.clone(),
-            scenario: rcsim_scenario::parse(&scenario.to_string(), "variant", &vocabulary).ok()?,
+            scenario: rcsim_scenario::parse_saved(&scenario.to_string(), "variant", &vocabulary).ok()?,
             binaries: binaries.0.get(index).cloned().unwrap_or_default(),
         })
     };

@@ -230,10 +230,19 @@ pub(super) fn version_of(text: &str) -> Option<String> {
 }
 
 /// Compares the scenarios by their meaning, because earlier releases wrote a plan without its origins.
-fn has_same_variants(one: &Value, other: &Value) -> bool {
-    let parse = |json: &Value| rcsim_scenario::parse(&json.to_string(), "", &rcsim_runner::vocabulary()).ok();
-    let scenarios = |head: &Value| head["variants"].as_array()?.iter().map(parse).collect::<Option<Vec<_>>>();
-    one["variants"] == other["variants"] || scenarios(one).is_some_and(|it| Some(it) == scenarios(other))
+///
+/// Their clients also lacked the key `pacing`. A merge keeps the client that they meant then, whereas the same file now
+/// means today's default, so either reading may fit.
+fn has_same_variants(stored: &Value, definition: &Value) -> bool {
+    let vocabulary = rcsim_runner::vocabulary();
+    let scenarios = |head: &Value, is_saved: bool| {
+        let parse = if is_saved { rcsim_scenario::parse_saved } else { rcsim_scenario::parse };
+        let variants = head["variants"].as_array()?.iter();
+        variants.map(|json| parse(&json.to_string(), "", &vocabulary).ok()).collect::<Option<Vec<_>>>()
+    };
+    let fits =
+        |is_saved| scenarios(stored, is_saved).is_some_and(|it| Some(it) == scenarios(definition, true));
+    stored["variants"] == definition["variants"] || fits(true) || fits(false)
 }
 
 pub(super) fn read(text: &str, definition: &Value, path: &str) -> Result<Compared, ResultsError> {

@@ -124,6 +124,15 @@ impl Comparison {
     /// The scenario and the seeds.
     pub(super) fn subject(&self, runs: &Compared) -> String {
         let scenario = self.variants.first().map_or("", |variant| &variant.scenario.name);
+        let mut models = Vec::new();
+        for variant in &self.variants {
+            let own = variant.scenario.models_in_words(!variant.binaries.is_empty());
+            if !own.is_empty() && !models.contains(&own) {
+                models.push(own);
+            }
+        }
+        let models =
+            if models.is_empty() { String::new() } else { format!(" With {}.", models.join(", or ")) };
         let all = self.seeds.count().saturating_mul(self.variants.len() as u64);
         let part = match runs.len() as u64 {
             done if done < all => format!(" Only {done} of {all} runs are finished."),
@@ -132,7 +141,7 @@ impl Comparison {
         let seeds = counted_with_commas(self.seeds.count(), "seed");
         let first = self.seeds.first();
         format!(
-            "Scenario: {scenario}. Varied: {}, each with {seeds}, from seed {first}.{part}",
+            "Scenario: {scenario}. Varied: {}, each with {seeds}, from seed {first}.{part}{models}",
             self.varied()
         )
     }

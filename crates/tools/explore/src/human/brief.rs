@@ -53,6 +53,10 @@ impl SweepReport<'_> {
         let name = &self.description.scenario.name;
         let time = rounded(self.swept.tally.sim_ns);
         let mut lines = vec![format!("{name}: {} {}; {time} of virtual time", self.unit(), self.progress())];
+        let models = self.models();
+        if !models.is_empty() {
+            lines[0] += &format!("; {models}");
+        }
         if !self.description.binaries.is_empty() {
             lines.push(format!("servers: {}", BinaryRecord::describe(&self.description.binaries)));
         }

@@ -152,7 +152,8 @@ const SIMPLER: [&[fn(&mut ClientSpec)]; 4] = [
 fn with_default_options(client: &ClientSpec) -> ClientSpec {
     let default = ClientSpec::named(&client.name);
     let rate = if client.rate.interval() > default.rate.interval() { client.rate } else { default.rate };
-    ClientSpec { near: client.near.clone(), rate, keys: client.keys.min(default.keys), ..default }
+    let keys = client.keys.min(default.keys);
+    ClientSpec { near: client.near.clone(), pacing: client.pacing, rate, keys, ..default }
 }
 
 /// Limits the number of operations per second.

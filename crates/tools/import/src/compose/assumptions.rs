@@ -124,6 +124,7 @@ impl Project<'_> {
     }
 
     fn note_images_and_owners(&self, import: &mut Import<'_>) {
+        self.note_restart_policies(import);
         for node in &self.nodes {
             let Container { service, start, .. } = &self.containers[node.container];
             let is_bitnami =
@@ -141,6 +142,13 @@ impl Project<'_> {
                     "an image that is named only by its digest is assumed to be {version}; --set \
                      cluster.version=... chooses another version"
                 ));
+            }
+            if let Some(release) =
+                start.version.and_then(|it| super::release::later_than_measured(&start.image, it))
+            {
+                rcsim_protocol::Version::stand_in_warning(&release)
+                    .into_iter()
+                    .for_each(|warning| import.assume(warning));
             }
             if let Some(version) = start.version
                 && image::is_valkey_7(&start.image)

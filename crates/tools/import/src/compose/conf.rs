@@ -6,7 +6,7 @@ use rcsim_protocol::settings::file::{
 };
 use rcsim_protocol::settings::{DirectiveEffect, Reason, Release, Releases};
 use rcsim_protocol::{Settings, Version};
-use rcsim_scenario::{SourceText, TextRange, code};
+use rcsim_scenario::{SourceText, TextRange, code, may_be_new_setting};
 
 use super::mounts::{self, Mount, MountedFile};
 use super::rehearsal::StartedServer;
@@ -383,6 +383,13 @@ impl ConfigStart<'_, '_> {
             // Redis 7.0 dropped it.
             Err(LineError::Unknown) if self.at.is_old && name.text.eq_ignore_ascii_case("gopher-enabled") => {
                 self.import.ignore("gopher-enabled", name_place);
+            }
+            Err(LineError::Unknown) if self.release.may_have_more && may_be_new_setting(&name.text) => {
+                let setting = shown(&name.text);
+                let image = self.at.image;
+                self.import.assume(format!(
+                    "{image} is assumed to have the setting {setting}, which is not simulated"
+                ));
             }
             Err(error) => {
                 let values = words.get(1).map(|word| word.at.start).zip(words.last().map(|word| word.at.end));

@@ -64,6 +64,7 @@ mod reach;
 mod ready_made;
 mod rehearsal;
 mod release;
+mod restart;
 mod schedule;
 mod script;
 mod service;

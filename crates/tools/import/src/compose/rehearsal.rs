@@ -88,6 +88,8 @@ pub(super) struct StartedServer {
     pub(super) folders: Vec<String>,
     /// Whether it follows a server with the same port that the script has stopped.
     pub(super) is_restart: bool,
+    /// Whether the script continues while it runs.
+    pub(super) is_in_background: bool,
 }
 
 impl Rehearsal {
@@ -247,6 +249,7 @@ impl RehearsedHost {
             Ok(server) => server,
             Err(status) => return status,
         };
+        let is_in_background = server.is_daemon || !call.is_foreground;
         let files = call.written();
         let folders = call.made_folders();
         let mut notes = self.notes();
@@ -262,6 +265,7 @@ impl RehearsedHost {
                     files,
                     folders,
                     is_restart: false,
+                    is_in_background,
                 });
             }
             return i32::from(!server.is_daemon);
@@ -273,7 +277,14 @@ impl RehearsedHost {
         let is_repeated =
             is_restart && notes.rehearsal.servers.iter().any(|it| it.is_restart && it.argv == argv);
         if !server.is_sentinel && !is_repeated {
-            notes.rehearsal.servers.push(StartedServer { argv, folder, files, folders, is_restart });
+            notes.rehearsal.servers.push(StartedServer {
+                argv,
+                folder,
+                files,
+                folders,
+                is_restart,
+                is_in_background,
+            });
         }
         drop(notes);
         self.starting.add(&server, call);

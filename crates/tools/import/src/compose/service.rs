@@ -129,7 +129,7 @@ pub(super) fn read(field: &Field, declared: &Declared, import: &mut Import<'_>) 
         waits_for: waits_for(node),
         health: health::read(node),
         hostname: text("hostname"),
-        restart: text("restart").unwrap_or_else(|| "no".to_owned()),
+        restart: restart_of_deployment(node).or_else(|| text("restart")).unwrap_or_else(|| "no".to_owned()),
         replicas,
         conflict: super::consistency::engine_conflict(node),
         user: text("user"),
@@ -138,6 +138,17 @@ pub(super) fn read(field: &Field, declared: &Declared, import: &mut Import<'_>) 
             .get("post_start")
             .filter(|hooks| names_redis(&flattened(hooks)))
             .map(|hooks| hooks.place),
+    })
+}
+
+/// `deploy.restart_policy` in the form of `restart`, which it overrides. Outside a swarm its delays have no effect.
+fn restart_of_deployment(service: &TreeNode) -> Option<String> {
+    let policy = service.get("deploy")?.get("restart_policy")?;
+    let text = |key: &str| policy.get(key).and_then(plain);
+    Some(match text("condition")?.as_str() {
+        "any" | "always" | "unless-stopped" => "always".to_owned(),
+        "on-failure" => format!("on-failure:{}", text("max_attempts").unwrap_or_default()),
+        _ => "no".to_owned(),
     })
 }
 

@@ -154,5 +154,5 @@ impl FuzzerImport {
 /// A client whose acknowledged writes are looked for at the end. Its operations to a dead master do not hold up others.
 fn writer(rate: u32) -> ClientSpec {
     let rate = Rate { count: rate, per: Span::from_secs(1) };
-    ClientSpec { rate, concurrency: 16, keys: 1_000, ..ClientSpec::named("writer") }
+    ClientSpec { rate, concurrency: Some(16), keys: 1_000, ..ClientSpec::named("writer") }
 }

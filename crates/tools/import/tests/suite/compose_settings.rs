@@ -81,17 +81,16 @@ fn only_the_simulated_release_is_said_not_to_start() {
         ("redis:7.0.15-alpine", "Redis does not start with"),
         ("redis:7", "Redis does not start with"),
         ("valkey/valkey:9.0", "Valkey does not start with"),
-        ("redis:7.2", "Redis 7.2.11 refuses"),
-        ("redis:8.0", "Redis 8.0.2 refuses"),
+        ("redis:8.0.2", "Redis 8.0.2 refuses"),
         ("redis:6.2", "rcsim does not know whether redis:6.2 starts with"),
-        ("redis:8.2", "rcsim does not know whether redis:8.2 starts with"),
-        ("redis:12", "rcsim does not know whether redis:12 starts with"),
-        ("redis", "rcsim does not know whether redis starts with"),
-        ("valkey/valkey:9", "rcsim does not know whether valkey/valkey:9 starts with"),
         ("example/cache:7.0", "rcsim does not know whether example/cache:7.0 starts with"),
     ] {
         let errors = errors(image, "no-such-thing 1");
         assert!(errors.contains(&format!("{said} \"no-such-thing 1\"")), "{errors}");
+    }
+    for image in ["redis:8.0", "redis:8.2", "redis:12", "redis", "valkey/valkey:9"] {
+        let imported = import_with(image, "no-such-thing 1", &[]).expect("a later release may have it");
+        assert!(format!("{imported:?}").contains("is assumed to have the setting"), "{image}");
     }
     let errors = errors("redis:7.0", "locale-collate C");
     assert!(errors.contains("exists in Redis 7.2 and later, Valkey 8.0 and later"), "{errors}");
@@ -157,5 +156,48 @@ fn a_scenario_has_the_settings_of_its_version() {
     ] {
         let errors = read(version, settings).expect_err(settings);
         assert!(errors.contains(said), "{errors}");
+    }
+}
+
+#[test]
+fn only_a_release_that_was_measured_is_said_to_refuse_an_unknown_setting() {
+    let line = "cluster-bus-port-protected-mode no";
+    for image in ["redis:8.6.7", "redis:8", "redis:8.10", "valkey/valkey:9.2.2"] {
+        let imported = import_with(image, line, &[]).unwrap_or_else(|errors| panic!("{errors}"));
+        assert!(imported.notes.iter().any(|note| note.contains("is assumed to have the setting")), "{image}");
+        assert!(
+            errors(image, "cluster-node-timout 5000").contains("cluster-node-timout"),
+            "a slip stays an error"
+        );
+    }
+    assert!(errors("redis:8.6.2", line).contains("Redis does not start"));
+}
+
+#[test]
+fn an_image_of_a_later_release_keeps_its_name() {
+    let versions = |image| import_with(image, "", &[]).expect("it is valid").scenario.versions_in_words();
+    assert_eq!(versions("valkey/valkey:9.2.2"), "valkey-9.1 (the nearest model of valkey-9.2)");
+    assert_eq!(versions("valkey/valkey:9.1"), "valkey-9.1");
+}
+
+#[test]
+fn a_restart_policy_reaches_a_server_that_ends_its_container() {
+    use rcsim_scenario::RestartPolicy::{Always, No, OnFailure};
+    let server = "redis-server --cluster-enabled yes";
+    for (keys, command, expected) in [
+        ("restart: always", server.to_owned(), (Always, None)),
+        ("restart: unless-stopped", format!("sh -c 'echo hello && {server}'"), (Always, None)),
+        ("restart: on-failure:3", server.to_owned(), (OnFailure, Some(3))),
+        ("deploy: { restart_policy: { condition: on-failure } }", server.to_owned(), (OnFailure, None)),
+        ("restart: \"no\"", server.to_owned(), (No, None)),
+        ("restart: always", format!("sh -c '{server} & sleep infinity'"), (No, None)),
+    ] {
+        let text = format!("services:\n  a:\n    image: redis:7.4\n    {keys}\n    command: {command}\n");
+        let (imported, errors) = import_compose(&text, "compose.yml", &Folder(BTreeMap::new()));
+        let imported = imported.unwrap_or_else(|| panic!("{errors}"));
+        let node = &imported.scenario.cluster.nodes[0];
+        assert_eq!((node.restart_policy, node.most_restarts), expected, "{text}");
+        let is_noted = imported.notes.iter().any(|note| note.contains("restart policy"));
+        assert_eq!(is_noted, command.contains("sleep"), "{text}");
     }
 }

@@ -4,7 +4,7 @@
 //! refused until someone allows it here.
 
 use rcsim_protocol::Settings;
-use rcsim_scenario::{Exercise, LearnerAction, Scenario, Span, Traffic};
+use rcsim_scenario::{Exercise, LearnerAction, Pacing, Scenario, Span, Traffic};
 use serde_json::{Map, Value};
 
 /// The keys of a copy that do not count, because the lecturer's copy decides them or they do not affect a run.
@@ -34,7 +34,14 @@ impl Changes {
     /// The changes in a copy of an exercise, each in its one written form; or what else differs.
     pub(super) fn between(exercise: &Scenario, copy: &Scenario) -> Result<Changes, String> {
         let mut own = written(exercise);
-        let mut theirs = written(copy);
+        // A copy that an earlier release has saved keeps the pacing of that time. The answer runs with the exercise's.
+        let mut copy = copy.clone();
+        for (client, original) in copy.clients.iter_mut().zip(&exercise.clients) {
+            if (client.pacing, original.pacing) == (Pacing::Paced, Pacing::Steady) {
+                client.pacing = original.pacing;
+            }
+        }
+        let mut theirs = written(&copy);
         let [old, new] = [&mut own, &mut theirs].map(|it| it["cluster"]["settings"].take());
         let changed = keys(&old).chain(keys(&new)).filter(|name| old[name] != new[name]);
         let settings = changed.map(|name| (name.to_owned(), new[name].clone())).collect();

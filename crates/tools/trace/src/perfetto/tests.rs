@@ -119,6 +119,7 @@ fn empty_summary() -> Summary {
         availability: Vec::new(),
         client_failures: Vec::new(),
         losses: Vec::new(),
+        late_writes: Vec::new(),
         ending: Default::default(),
         consistency: None,
         failovers: Vec::new(),

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use rcsim_observe::Event;
 use rcsim_observe::reason::ReplicaDropped;
-use rcsim_protocol::{Reply, Settings};
+use rcsim_protocol::{Offset, Reply, Settings};
 
 use super::master::ReplicaState;
 use super::{BulkPiece, Feed, Replication, Snapshot};
@@ -224,6 +224,8 @@ impl Replication {
     ) {
         let Some(replica) = self.replicas.get_mut(&connection) else { return };
         (replica.state, replica.sent) = (ReplicaState::WaitsForEnd, snapshot.offset);
+        replica.buffered_until =
+            Offset(snapshot.offset.0.saturating_add_unsigned(replica.sync_options.buffer));
         replica.wrote_s = cx.clock.cached_s();
         self.needs_select = true;
         let id = snapshot.id;

@@ -13,6 +13,7 @@ use rcsim_protocol::{Change, Command, Offset, ReplicationId, Reply, Rule, Settin
 use super::identity::ReplicaIdentity;
 use super::load::NEWLINE;
 use super::output::SOCKET_ROOM;
+use super::replica_buffer::offered_buffer;
 use super::sync_options::SyncOptions;
 use super::{Backlog, Feed, Replication, Snapshot};
 use crate::context::{Clock, Context};
@@ -39,6 +40,8 @@ pub(crate) struct AttachedReplica {
     pub(crate) ack_s: i64,
     /// The replication offset up to which the stream was written to the replica's socket.
     pub(crate) sent: Offset,
+    /// The offset up to which the stream counts as being in the replica's own buffer (DV-29).
+    pub(super) buffered_until: Offset,
     /// After a diskless sync, the stream is held back until the replica's first ACK (RP-20).
     pub(crate) starts_on_ack: bool,
     /// The free space in the replica's socket buffer, in bytes.
@@ -91,6 +94,7 @@ impl AttachedReplica {
             durable: Offset::ZERO,
             ack_s: now_s,
             sent: Offset::ZERO,
+            buffered_until: Offset::ZERO,
             starts_on_ack: false,
             room: SOCKET_ROOM,
             is_clogged: false,
@@ -287,6 +291,8 @@ impl Data {
                 told.port = port;
             } else if command.is(index, "ip-address") {
                 told.ip = text.into_owned();
+            } else if let Some(bytes) = offered_buffer(command, index, &self.settings, self.behaviour) {
+                told.sync_options.buffer = bytes;
             } else if self.behaviour.has(Change::SetslotReplicatesFirst)
                 && told.identity.parse_replconf_option(command, index)
             {

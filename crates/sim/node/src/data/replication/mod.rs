@@ -17,6 +17,7 @@
 //! | `mark` | digests of the data at replication offsets, for the checkers |
 //! | `roles` | promotion and demotion (RP-25 … RP-31) |
 //! | `info` | INFO replication and ROLE (CM-27, CM-28) |
+//! | `replica_buffer` | the writes that a replica buffers during a full sync (DV-29) |
 //! | `position` | the replication ID and offset in an RDB file (RB-4) |
 //! | `formed` | links that are already up when a run begins |
 //!
@@ -38,6 +39,7 @@ mod pieces;
 mod position;
 mod received;
 mod replica;
+mod replica_buffer;
 mod roles;
 mod snapshot_file;
 mod sync_options;

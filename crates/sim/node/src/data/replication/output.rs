@@ -98,7 +98,8 @@ impl Data {
         let now_s = cx.clock.cached_s();
         let mut dropped = Vec::new();
         for (connection, replica) in &mut self.replication.replicas {
-            let buffered = if replica.has_output_buffer() { bytes_between(replica.sent, end) } else { 0 };
+            let first = replica.sent.max(replica.buffered_until.min(end));
+            let buffered = if replica.has_output_buffer() { bytes_between(first, end) } else { 0 };
             if buffered < soft {
                 replica.over_soft_limit_since_s = None;
             } else {
@@ -154,6 +155,9 @@ impl Replication {
                 }
             };
             replica.sent = replica.sent.plus(chunk.bytes);
+            if replica.sent >= end {
+                replica.buffered_until = Offset::ZERO;
+            }
             replica.write_to_socket(*connection, Feed::Stream(chunk), now_s, cx);
         }
     }

@@ -10,6 +10,7 @@ use rcsim_observe::reason::ReplicationDown;
 use rcsim_protocol::{Change, Command, NodeId, Offset, ReplicationId, Reply, Rule};
 
 use super::load::Incoming;
+use super::replica_buffer::buffer_offer;
 use super::{Backlog, Feed, Replication};
 use crate::context::{Clock, Context};
 use crate::data::{Data, DataHost, ReplicaHost};
@@ -276,7 +277,9 @@ impl Data {
         if !self.settings.replica_announce_ip.is_empty() {
             commands.push(Command::new(["REPLCONF", "ip-address", &self.settings.replica_announce_ip]));
         }
-        commands.push(Command::new(["REPLCONF", "capa", "eof", "capa", "psync2"]));
+        let offer = buffer_offer(&self.settings, self.behaviour);
+        let offer = offer.iter().flat_map(|offer| ["capa", offer]);
+        commands.push(Command::new(["REPLCONF", "capa", "eof", "capa", "psync2"].into_iter().chain(offer)));
         commands.extend(self.build_identity_replconfs(me));
         let replies = commands.len() as u8;
         let step =

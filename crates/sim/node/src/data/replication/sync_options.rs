@@ -22,6 +22,8 @@ pub(super) struct SyncOptions {
     pub(super) only_functions: Option<bool>,
     /// The client sent SYNC instead of PSYNC: it gets no FULLRESYNC reply, and need not send ACKs.
     pub(super) is_old: bool,
+    /// How many bytes of the stream the replica buffers during a full sync (DV-29).
+    pub(super) buffer: u64,
 }
 
 impl SyncOptions {

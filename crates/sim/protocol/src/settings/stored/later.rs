@@ -18,12 +18,6 @@ stored! {
     "slot-migration-max-failover-repl-bytes" = "0", Text by memory_or_unlimited, AtRunTime, DataPath,
         "the unsent bytes with which the source of a slot migration may pause writes; -1 means any" since - Valkey90;
 
-    "dual-channel-replication-enabled" = "no", YesNo, AtRunTime, DataPath,
-        "a full sync sends snapshot and replication stream on two connections" since - Valkey80;
-    "repl-rdb-channel" = "yes", YesNo, AtRunTime, DataPath,
-        "a full sync sends snapshot and replication stream on two connections" since Redis80 - (hidden);
-    "replica-full-sync-buffer-limit" = "0", Bytes(0, I64), AtRunTime, DataPath,
-        "how much of the replication stream a replica buffers during a full sync" since Redis80 -;
     "rdb-version-check" = "strict", Choice["strict", "relaxed"], AtRunTime, DataPath,
         "whether the node tries to load snapshots of unknown versions" since - Valkey81;
     "aof-load-corrupt-tail-max-size" = "0", Count(0, I64), AtRunTime, DataPath,

@@ -219,6 +219,7 @@ fn summary(application: Application, sim_ns: u64) -> Summary {
         availability: Vec::new(),
         client_failures: Vec::new(),
         losses: Vec::new(),
+        late_writes: Vec::new(),
         ending: Default::default(),
         consistency: None,
         failovers: Vec::new(),

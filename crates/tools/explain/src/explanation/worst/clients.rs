@@ -256,6 +256,12 @@ fn habit(run: RecordedRun<'_>, failure: &ClientFailure) -> Option<Cause> {
         (false, Some(every_ns), _) => {
             format!("refreshes its slot map every {}, but not after errors", length(every_ns))
         }
+        _ if client.queues_per_node && is_silent => {
+            "does not refresh its slot map for a silent node".to_owned()
+        }
+        _ if client.queues_per_node => {
+            "keeps each request with its node, whatever the slot map says later".to_owned()
+        }
         (true, _, None) if is_silent => "has no timeout for a reply".to_owned(),
         (true, _, Some(timeout_ns)) if is_silent && timeout_ns > client.refresh_pause_ns => {
             format!("has a timeout of {}, and {} retries", length(timeout_ns), client.retries)

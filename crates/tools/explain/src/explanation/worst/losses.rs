@@ -67,21 +67,25 @@ pub(super) fn of_keys(run: RecordedRun<'_>) -> Option<Incident> {
 }
 
 /// The lost writes, with the cause of the largest group among those that count.
-pub(super) fn of_writes(run: RecordedRun<'_>, counts: &dyn Fn(&Loss) -> bool) -> Option<Incident> {
+pub(super) fn of_writes<'a>(
+    run: RecordedRun<'a>,
+    all: &'a [Loss],
+    counts: &dyn Fn(&Loss) -> bool,
+) -> Option<Incident> {
     let mut groups: LossGroups<'_> = LiteMap::new();
-    for loss in run.summary.losses.iter().filter(|loss| counts(loss)) {
+    for loss in all.iter().filter(|loss| counts(loss)) {
         groups.entry((loss.cause, loss.acknowledged_by)).or_default().push(loss);
     }
     let losses = groups.values().max_by_key(|losses| losses.len())?;
     let first = losses[0];
     let last = losses[losses.len() - 1];
-    let is_usual = run.losses.iter().all(|loss| loss.cause == LossCause::ReplicationWindow);
+    let is_usual = all.iter().all(|loss| loss.cause == LossCause::ReplicationWindow);
     let severity = if is_usual { Severity::LastWrites } else { Severity::Loss };
-    let effect = lost_writes_in_words(run.losses.len() as u64)?;
-    let evidence = lost_writes::of(run, run.losses.iter(), Some(last.cause));
+    let effect = lost_writes_in_words(all.len() as u64)?;
+    let evidence = lost_writes::of(run, all.iter(), Some(last.cause));
     let mut others: Vec<LossGroup<'_>> = groups.values().map(|losses| LossGroup::of(run, losses)).collect();
     let (main, count) = explain_with_alike(LossGroup { run, first, last }, &mut others);
-    let is_part = count < run.losses.len();
+    let is_part = count < all.len();
     let mut causes = vec![if is_part { with_share(run, main, count) } else { main }];
     if let Some(next) = others.iter().copied().max_by_key(|group| size(*group)) {
         let (cause, count) = explain_with_alike(next, &mut others);
