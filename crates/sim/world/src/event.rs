@@ -82,6 +82,11 @@ pub enum WorldEvent {
         /// Index of the fault in the list of started faults.
         fault: u32,
     },
+    /// The processes of a `stop` entry have exited, so the requests that it has held back continue.
+    ReleaseRequests {
+        /// Index of the entry in the timeline.
+        entry: u32,
+    },
     /// The liveness probe of a node takes its next step.
     Probe {
         /// The node.

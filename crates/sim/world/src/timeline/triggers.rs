@@ -28,7 +28,7 @@ pub(crate) struct Triggers {
     followers_by_predecessor: LiteMap<usize, Vec<u32>>,
     /// For each entry, the entries that must come after its end.
     followers_by_ending: LiteMap<usize, Vec<u32>>,
-    /// The `stop` entries whose end others wait for, each with the nodes whose process has not exited yet.
+    /// The `stop` entries that have not ended, each with the nodes whose process has not exited yet.
     stopping: Vec<(usize, Vec<Place>)>,
 }
 
@@ -122,9 +122,10 @@ impl Triggers {
         self.release_followers(followers.unwrap_or_default(), plan, schedule);
     }
 
-    /// For its followers, a `stop` entry ends as soon as these processes have exited, not with its grace period.
+    /// For its followers and the requests that it holds back, a `stop` entry ends as soon as these processes have exited,
+    /// not with its grace period.
     pub(crate) fn end_entry_with_processes(&mut self, entry: usize, places: &[Place]) {
-        if !places.is_empty() && self.followers_by_ending.contains_key(&entry) {
+        if !places.is_empty() {
             self.stopping.push((entry, places.to_vec()));
         }
     }
@@ -134,6 +135,9 @@ impl Triggers {
         self.stopping.iter_mut().for_each(|(_, places)| places.retain(|other| *other != place));
         for (entry, _) in self.stopping.extract_if(.., |(_, places)| places.is_empty()).collect::<Vec<_>>() {
             self.on_entry_end(entry, plan, schedule);
+            if plan[entry].when.request().is_some() {
+                schedule.after(Span::ZERO, WorldEvent::ReleaseRequests { entry: entry as u32 });
+            }
         }
     }
 

@@ -70,6 +70,7 @@ impl EventHandler for World {
                 let (faults, mut cx) = self.split_into_parts(schedule);
                 faults.end_fault(fault as usize, &mut cx);
             }
+            WorldEvent::ReleaseRequests { entry } => self.io.release_requests(entry as usize, schedule),
             WorldEvent::Probe { place, step } => {
                 let World { hosts, io, triggers, ledger, probes, .. } = self;
                 probes.take_step(place, step, &mut ClusterContext { hosts, io, triggers, ledger, schedule });
