@@ -29,13 +29,14 @@ project=$(mktemp -d)
 trap 'rm -rf "$project"' EXIT
 cp -r packages/npm/tests packages/npm/user-project/package{,-lock}.json "$project"
 cp tests/compatibility/npm-package*.test.mts "$project/tests"
-cp -r crates/client-suite/adapters crates/tools/app-test/src/suite/reporter.cjs "$project"
+cp -r crates/client-suite/adapters crates/tools/app-test/src/suite/reporter.cjs \
+  crates/real/processes/src/linux/kernel/user_program/esbuild.cjs "$project"
 cd "$project"
 npm ci
 npm install --no-save "$packed"/rcsim-*.tgz
 
 npx tsc --allowJs --checkJs --strict --noEmit --skipLibCheck --types node --module nodenext --target es2022 \
-  adapters/*.mjs reporter.cjs
+  adapters/*.mjs reporter.cjs esbuild.cjs
 npx tsc -p tests --noEmit false --outDir compiled
 # The tests of the guides wait out their faults in real time, so they run beside the others.
 node --test --test-concurrency=4 tests/node/*.test.mjs compiled/npm-package*.test.mjs

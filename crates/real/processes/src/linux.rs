@@ -4,8 +4,10 @@
 #![deny(non_snake_case)]
 
 mod branches;
+mod compiled_files;
 mod coverage;
 mod dependencies;
+mod esbuild;
 mod executable;
 mod gcov;
 mod kernel;

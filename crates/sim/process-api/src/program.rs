@@ -34,6 +34,12 @@ pub trait Launcher: Debug + Send + Sync {
     /// [`Note::TestReport`]. Call it before [`Launcher::with_branches`].
     fn with_reporters(&self, reporters: Reporters) -> Arc<dyn Launcher>;
 
+    /// Lets all later programs start with the files that a test runner with a reporter has compiled so far, and returns
+    /// whether there are any. That changes their runs, so call [`Launcher::with_branches`] anew. Only the first call counts.
+    fn keep_compiled_files(&self) -> bool {
+        false
+    }
+
     /// For a launcher with branches, the real time that the first program to open a connection has taken until then.
     fn time_to_first_connection(&self) -> Option<Duration> {
         None

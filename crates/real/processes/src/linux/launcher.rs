@@ -192,6 +192,10 @@ impl Launcher for Programs {
         Arc::new(Programs { reporters: Some(Arc::new(reporters)), ..self.clone() })
     }
 
+    fn keep_compiled_files(&self) -> bool {
+        self.files.compiled.keep()
+    }
+
     fn time_to_first_connection(&self) -> Option<Duration> {
         self.trunks.as_ref()?.time_to_first_connection()
     }

@@ -10,6 +10,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use xxhash_rust::xxh3::{Xxh3, xxh3_64};
 
+use super::compiled_files::CompiledFiles;
+use super::esbuild::Esbuild;
 use crate::FAILURES_FOLDER;
 
 /// Answers by path.
@@ -28,6 +30,9 @@ pub(super) struct MachineFiles {
     loaded: Mutex<BTreeSet<String>>,
     /// The files that do not exist yet, but that programs see as empty files.
     announced: Mutex<BTreeSet<String>>,
+    /// What compilers have made of the files.
+    pub(super) esbuild: Esbuild,
+    pub(super) compiled: CompiledFiles,
 }
 
 /// Devices, pipes and sockets are left out: reading them would have an effect.

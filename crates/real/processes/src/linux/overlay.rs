@@ -100,6 +100,10 @@ impl Overlay {
         }
     }
 
+    pub(super) fn machine(&self) -> &MachineFiles {
+        &self.machine
+    }
+
     pub(super) fn files_read(&self) -> FilesRead {
         self.files_read
     }

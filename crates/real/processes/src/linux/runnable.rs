@@ -37,7 +37,12 @@ pub(super) fn open(path: &Path, command: &str) -> Result<Executable, String> {
     if ["cargo", "go"].contains(&name) {
         return Err(format!("it compiles; `rcsim run -- {name} test` prints the command that works"));
     }
-    let executable = Executable::open_user_program(path)?;
+    let executable = Executable::open_user_program(path).map_err(|reason| match name {
+        "esbuild" => {
+            "esbuild works here only through its library for Node.js; build before you start rcsim".to_owned()
+        }
+        _ => reason,
+    })?;
     if has_capabilities(&executable.file) {
         return Err("it has file capabilities, so no library can be preloaded; use a copy".to_owned());
     }

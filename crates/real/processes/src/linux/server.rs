@@ -245,6 +245,9 @@ impl BinaryProcess for Server {
 
 impl Drop for Server {
     fn drop(&mut self) {
+        if self.surroundings.as_ref().is_some_and(|it| it.reporters.is_some()) {
+            self.state_mut().kernel.collect_compiled_files();
+        }
         if let Some(collector) = &self.collector {
             // A command that has failed no longer waits for the files.
             let _ = collector.send(self.copy_files());

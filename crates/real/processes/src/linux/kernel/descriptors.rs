@@ -493,6 +493,7 @@ impl Kernel {
                 counter.write(bytes)
             }
             Object::Pseudo(PseudoFile::Report) => self.write_report(bytes),
+            Object::Pseudo(PseudoFile::Esbuild) => self.run_esbuild(bytes),
             Object::Pseudo(_) => Ok(bytes.len() as i64),
             Object::File(_) => self.write_file(handle, bytes, None),
             Object::Unix(_) | Object::PipeReader(_) | Object::Poller(_) => fail(libc::EINVAL),

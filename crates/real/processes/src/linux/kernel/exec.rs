@@ -27,13 +27,15 @@ pub(super) struct Image {
     pub(super) arguments: Arc<Vec<Vec<u8>>>,
     /// An address near the top of the main stack.
     pub(super) stack: u64,
+    /// The real file of esbuild, if this is its stand-in.
+    pub(super) esbuild: Option<String>,
     load_ns: u64,
 }
 
 /// The arguments of `execve`.
 #[derive(Clone)]
 pub(in crate::linux) struct Command {
-    path: Vec<u8>,
+    pub(super) path: Vec<u8>,
     pub(in crate::linux) arguments: Vec<Vec<u8>>,
     /// The environment variables, each as `NAME=value`.
     pub(in crate::linux) variables: Vec<Vec<u8>>,
@@ -103,6 +105,7 @@ impl Kernel {
         /// The length of a string includes its zero byte.
         const LONGEST_STRING: usize = 128 << 10;
         self.process_mut().is_worker = false;
+        let esbuild = self.replace_esbuild(&mut command);
         let name = String::from_utf8_lossy(&command.path).into_owned();
         let (path, executable) = self.find_executable(&mut command)?;
         if command.arguments.iter().chain(&command.variables).any(|it| it.len() >= LONGEST_STRING) {
@@ -115,8 +118,13 @@ impl Kernel {
             let _ = self.close(descriptor as i32);
         }
         let process = self.process_mut();
-        let image =
-            Image { path, arguments: Arc::new(command.arguments.clone()), stack: 0, load_ns: LOAD_NS };
+        let image = Image {
+            path,
+            arguments: Arc::new(command.arguments.clone()),
+            stack: 0,
+            esbuild,
+            load_ns: LOAD_NS,
+        };
         process.is_worker = process.image.path == image.path && !image.is_shell();
         (process.image, process.suspends_parent) = (image, false);
         process.signals.reset_handlers();

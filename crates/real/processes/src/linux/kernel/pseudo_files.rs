@@ -8,7 +8,7 @@ use super::Kernel;
 use super::call::{CallResult, Stores, fail};
 use super::descriptors::Object;
 use super::machine::Machine;
-use super::user_program::REPORT_DEVICE;
+use super::user_program::{ESBUILD_DEVICE, REPORT_DEVICE};
 use crate::linux::processor::SERVER_FILES;
 
 const TEXTS: &[(&str, &str)] = &[
@@ -29,6 +29,8 @@ pub(super) enum PseudoFile {
     Random,
     /// A test runner's reporter writes here.
     Report,
+    /// The stand-in for esbuild writes here.
+    Esbuild,
     Text {
         bytes: Vec<u8>,
         offset: u64,
@@ -45,7 +47,7 @@ fn owns(path: &str) -> bool {
 impl PseudoFile {
     pub(super) fn file_type(&self) -> u32 {
         match self {
-            Self::Null | Self::Zero | Self::Random | Self::Report => libc::S_IFCHR,
+            Self::Null | Self::Zero | Self::Random | Self::Report | Self::Esbuild => libc::S_IFCHR,
             Self::Text { .. } => libc::S_IFREG,
             Self::Directory(_) => libc::S_IFDIR,
         }
@@ -59,7 +61,7 @@ impl PseudoFile {
         stores: &mut Stores,
     ) -> CallResult {
         match self {
-            Self::Null | Self::Report => Ok(0),
+            Self::Null | Self::Report | Self::Esbuild => Ok(0),
             Self::Zero => {
                 stores.put(address, &vec![0; length]);
                 Ok(length as i64)
@@ -93,6 +95,7 @@ impl Kernel {
             "/dev/stderr" if self.is_user_program() => return Ok(Object::ErrorLog),
             "/dev/zero" if self.is_user_program() => PseudoFile::Zero,
             REPORT_DEVICE if self.is_user_program() => PseudoFile::Report,
+            ESBUILD_DEVICE if self.is_user_program() => PseudoFile::Esbuild,
             "/dev/stdout" | "/dev/stderr" => return Ok(Object::Log),
             "/dev/null" => PseudoFile::Null,
             "/dev/random" | "/dev/urandom" => PseudoFile::Random,

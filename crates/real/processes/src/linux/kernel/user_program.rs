@@ -3,6 +3,7 @@
 // The constants of `libc` have the names of the calls.
 #![allow(non_upper_case_globals)]
 
+mod esbuild;
 mod file_calls;
 mod host_disk;
 mod links;
@@ -21,6 +22,7 @@ use super::machine::{MEMORY, USER_ID};
 use crate::linux::launcher::Surroundings;
 use crate::linux::overlay::Overlay;
 use crate::linux::processor::abi::*;
+pub(super) use esbuild::ESBUILD_DEVICE;
 pub(super) use reporter::REPORT_DEVICE;
 pub(in crate::linux) use system_files::{TEMPORARY_DIRECTORY, USER_NAME};
 

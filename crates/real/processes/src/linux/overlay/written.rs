@@ -28,25 +28,35 @@ impl Overlay {
 
     /// The written files with their contents, in a [copy](Overlay::copy) of a disk.
     pub(in crate::linux) fn written_files(&self, directory: &str) -> Vec<(String, Arc<Vec<u8>>)> {
-        Vec::from_iter(self.changed_nodes(directory).into_iter().filter_map(
-            |(path, node)| match &node.file {
-                File::Written(bytes) => Some((path, Arc::clone(bytes))),
-                _ => None,
-            },
-        ))
+        with_contents(self.changed_nodes(directory))
+    }
+
+    /// The same with absolute paths, and with caches and temporary files.
+    pub(in crate::linux) fn all_written_files(&self) -> Vec<(String, Arc<Vec<u8>>)> {
+        with_contents(self.changed_nodes_in(&|_| true))
     }
 
     fn changed_nodes(&self, directory: &str) -> Vec<(String, &Node)> {
         let prefix = format!("{}/", directory.trim_end_matches('/'));
+        let found = self.changed_nodes_in(&|folder| {
+            let name = folder.rsplit('/').next().unwrap_or_default();
+            let is_noise = CACHES.contains(&name) || SYSTEM_FOLDERS.contains(&folder);
+            // The project itself may be in such a folder.
+            !is_noise || prefix.starts_with(&format!("{folder}/"))
+        });
+        found
+            .into_iter()
+            .map(|(path, node)| (path.strip_prefix(&prefix).unwrap_or(&path).to_owned(), node))
+            .collect()
+    }
+
+    fn changed_nodes_in(&self, is_wanted_folder: &dyn Fn(&str) -> bool) -> Vec<(String, &Node)> {
         let mut found = Vec::new();
         let mut pending = vec![(String::new(), ROOT)];
         while let Some((path, FileId(index))) = pending.pop() {
             let node = &self.nodes[index as usize];
             if let File::Directory(folder) = &node.file {
-                let name = path.rsplit('/').next().unwrap_or_default();
-                let is_noise = CACHES.contains(&name) || SYSTEM_FOLDERS.contains(&path.as_str());
-                // The project itself may be in such a folder.
-                if !is_noise || prefix.starts_with(&format!("{path}/")) {
+                if is_wanted_folder(&path) {
                     pending.extend(
                         folder
                             .names
@@ -55,9 +65,16 @@ impl Overlay {
                     );
                 }
             } else if node.is_changed {
-                found.push((path.strip_prefix(&prefix).unwrap_or(&path).to_owned(), node));
+                found.push((path, node));
             }
         }
         found
     }
+}
+
+fn with_contents(nodes: Vec<(String, &Node)>) -> Vec<(String, Arc<Vec<u8>>)> {
+    Vec::from_iter(nodes.into_iter().filter_map(|(path, node)| match &node.file {
+        File::Written(bytes) => Some((path, Arc::clone(bytes))),
+        _ => None,
+    }))
 }

@@ -46,6 +46,7 @@ impl Kernel {
             self.inodes = left.inodes.clone();
         } else {
             disk.put(TEMPORARY_DIRECTORY, File::empty_directory()).expect("the root is a directory");
+            surroundings.files.compiled.add_to(&mut disk);
         }
         system_files::add_to(&mut disk, surroundings, launch, self.server_id());
         disk
@@ -53,6 +54,11 @@ impl Kernel {
 
     pub(in crate::linux) fn written_paths(&self) -> Vec<String> {
         self.user_program.as_ref().map(|it| it.disk.written_paths(&it.project)).unwrap_or_default()
+    }
+
+    pub(in crate::linux) fn collect_compiled_files(&mut self) {
+        let disk = self.disk();
+        disk.machine().compiled.collect(disk);
     }
 
     pub(in crate::linux) fn written_bytes(&mut self) -> u64 {
