@@ -15,8 +15,9 @@ cd "$place"
 
 python3 -m venv python
 install=(python/bin/pip install --quiet --disable-pip-version-check)
-"${install[@]}" redis==8.2.1 'pytest==9.*'
-npm install --no-audit --no-fund --loglevel error --prefix . ioredis@6.2.0 bullmq@6.9.0 jest@30 mocha@12
+"${install[@]}" redis==8.2.1 'pytest==9.*' 'pytest-timeout==2.*'
+npm install --no-audit --no-fund --loglevel error --prefix . ioredis@6.2.0 bullmq@6.9.0 jest@30 mocha@12 \
+  tsx@4 vitest@3
 patch --quiet --output confirmed-jobs.mjs jobs.mjs confirm.patch
 
 # expect STATUS TEXT SCENARIO PROGRAM...
@@ -72,16 +73,17 @@ search() {
 }
 
 search 1 "credited twice" -- python wallet.py
-search 5 "no certain bug" -- python safe_wallet.py
+search 0 "no bug and nothing to review; it gave up" -- python safe_wallet.py
 search 1 "what follows the test with the fault" -- pytest test_counters.py
 grep --quiet '^wrong result: .* an order counted twice' report || { cat report && exit 1; }
 grep --quiet '^  also: test_counters.py > test_visits$' report || { cat report && exit 1; }
 search 1 "queued twice" --port 7000 -- node mail.test.mjs
-DEDUPLICATE=1 search 5 "no certain bug" --port 7000 --env DEDUPLICATE -- node mail.test.mjs
+DEDUPLICATE=1 search 0 "no bug and nothing to review" --port 7000 --env DEDUPLICATE -- node mail.test.mjs
 search 1 "an order counted twice" both-servers.yml -- pytest test_both_servers.py
 search 1 "a hit counted twice" --standalone -- pytest test_both_servers.py::test_cache
 
 "$root/scripts/test-node-runners.sh" node_modules
+"$root/scripts/test-recovery.sh" node_modules python/bin/python
 "$root/scripts/test-pytest.sh" python/bin/python
 
 if [[ ${1:-} == --measure ]]; then

@@ -70,16 +70,16 @@ has() {
 quiet="-qq --tb=no --no-summary"
 search sh -c "PYTHONPATH=/own '$python' -m pytest $quiet"
 has "^wrong result: AssertionError: counted twice: assert 2 == 1 (test_cart.py:21)$" \
-  "^  in test/test_cart.py > TestCart.test_counts, when" "what follows the test with the fault"
+  "^  in test/test_cart.py > TestCart.test_counts\[a::b], when" "what follows the test with the fault"
 
 search sh -c "IN_TEARDOWN=1 '$python' -m pytest $quiet"
 has "^wrong result: AssertionError: counted twice: assert 2 == 1 (test_cart.py:8)$"
 
 (cd test && search "$(dirname "$python")/pytest" -qq --tb=no --no-summary && mv report ..)
-has "^  in test_cart.py > TestCart.test_counts, when"
+has "^  in test_cart.py > TestCart.test_counts\[a::b], when"
 
 # Where the reporter is not loaded, the printed text gives the same name.
 for command in "'$python' -I -m pytest" "PYTEST_DISABLE_PLUGIN_AUTOLOAD=1 '$python' -m pytest"; do
   search sh -c "$command"
-  has "^wrong result: AssertionError: counted twice (test_cart.py:21)$" "^  in test/test_cart.py > TestCart.test_counts, when"
+  has "^wrong result: AssertionError: counted twice (test_cart.py:21)$" "^  in test/test_cart.py > TestCart.test_counts\[a::b], when"
 done

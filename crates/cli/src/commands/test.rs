@@ -5,10 +5,11 @@
 //! | `planning` | the run without faults, and why it may rule out a search |
 //! | `simulated`, `real_time` | the two ways to run the command |
 //! | `reach` | keeps a search with accepted findings from going further than the one that found them |
-//! | `standalone` | the server of `--standalone` |
+//! | `built_in`, `standalone` | the servers of a search without a file; the server of `--standalone` |
 //! | `tracker` | stores each result, and shows the progress |
 //! | `output`, `page` | the report and the files of findings; its page with the replays |
 
+mod built_in;
 mod output;
 mod page;
 mod planning;
@@ -30,13 +31,12 @@ use rcsim_explore::injections::{self, SearchFolder, Workers};
 use rcsim_explore::{EarlierResults, VERSION};
 use rcsim_protocol::phrases::counted;
 use rcsim_scenario::Scenario;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use crate::exit::{CommandError, Exit};
 use crate::input::arguments::{MergeArguments, TestArguments};
 use crate::input::program_inputs;
 use crate::input::servers::OpenBinaries;
-use crate::input::source::ScenarioSource;
 use crate::interrupt;
 use crate::output::progress::Spinner;
 use crate::output::terminal::Terminal;
@@ -46,11 +46,13 @@ use output::{Output, OutputOptions, Searched};
 use planning::Planned;
 use reach::End;
 use real_time::RealTime;
-use simulated::Simulated;
+use simulated::{Simulated, Timeouts};
 use tracker::Tracker;
 
 /// The lines of output that an error quotes.
 const LAST_LINES: usize = 15;
+const EARLIER_RELEASE_NOTE: &str = "rcsim 0.5 or 0.6 wrote the file of --expect, so the search has their default servers, and \
+                                    stretches no timeout; to test more, write the file anew with --write-expected";
 
 /// Is asked from time to time during a run, which is abandoned if it returns false.
 type GoOn<'a> = &'a dyn Fn() -> bool;
@@ -66,6 +68,10 @@ trait Venue: Sync {
     /// The command that repeats a saved scenario, whose file is `None`.
     fn repeat(&self) -> Vec<Option<String>>;
     fn jobs(&self) -> usize;
+    /// Lets later runs start with what the first one has compiled, and returns whether it has compiled anything.
+    fn keep_compiled_files(&self) -> bool {
+        false
+    }
     /// The real time that the run without faults has taken up to its first connection, if that is known.
     fn start_up_time(&self) -> Option<Duration> {
         None
@@ -92,26 +98,33 @@ pub(crate) fn test(arguments: &TestArguments, terminal: &Terminal) -> Result<Exi
     let arguments = &arguments;
     let folder = folder(arguments)?;
     let binaries = OpenBinaries::open(&arguments.servers)?;
+    let accepted = output::read_accepted(arguments.expect.as_deref())?;
+    // Longer outages and longer tests give other findings, which would fail a job that nobody has changed.
+    let is_like_earlier_release = accepted.is_of_earlier_release();
+    if is_like_earlier_release {
+        terminal.note(EARLIER_RELEASE_NOTE);
+    }
+    let timeouts = if is_like_earlier_release { Timeouts::Kept } else { Timeouts::Stretched };
+    let built_in = built_in::source(arguments, is_like_earlier_release);
     let venue: Box<dyn Venue> = match arguments.real_time {
-        true => Box::new(RealTime::new(arguments, terminal)?),
-        false => Box::new(Simulated::new(arguments, &binaries, terminal)?),
+        true => Box::new(RealTime::new(arguments, built_in, terminal)?),
+        false => Box::new(Simulated::new(arguments, built_in, timeouts, &binaries, terminal)?),
     };
     let saved = SavedFinding::of(venue.base());
     if saved.is_none() && Search::has_faults(venue.base()) {
-        return match arguments.real_time {
-            true => real_time::replay(&*venue, terminal),
-            false => Err(CommandError::Message(
-                "the scenario has faults, but `rcsim test` chooses its own; remove them, or use `rcsim run`"
-                    .to_owned(),
-            )),
-        };
+        return run_with_own_faults(&*venue, terminal);
     }
     let mut repeat = venue.repeat();
     if wants_whole_runs {
         add_whole_runs(&mut repeat);
     }
+    if let Some(path) = &arguments.expect
+        && is_like_earlier_release
+    {
+        add_option(&mut repeat, format!("--expect={}", path.display()));
+    }
     let session = Session { arguments, venue: &*venue, repeat: &repeat, terminal };
-    let output = Output::open(&OutputOptions::of_test(arguments, folder))?;
+    let output = Output::open(&OutputOptions::of_test(arguments, folder), accepted)?;
     announce_accepted_findings(arguments);
     let spinner = Spinner::new(planning::PROGRESS, terminal);
     let planned = planning::plan(&session, saved, kind, &spinner);
@@ -136,7 +149,7 @@ pub(crate) fn test(arguments: &TestArguments, terminal: &Terminal) -> Result<Exi
     let limit = reach::limit_for_later_searches(&due, &results, arguments);
     let searched = Searched { outline: planned.search.outline(), results: &results, due: due.len(), limit };
     let has_time = || stopwatch.elapsed() < planned.budget.deadline();
-    let rerun = page::Rerun { arguments, binaries: &binaries, has_time: &has_time };
+    let rerun = page::Rerun { arguments, timeouts, binaries: &binaries, has_time: &has_time };
     let exit = output.write(&searched, &repeat, Some(rerun), terminal)?;
     stored?;
     Ok(session.conclude(exit, End::of(&due, allowed, &results), folder))
@@ -145,7 +158,8 @@ pub(crate) fn test(arguments: &TestArguments, terminal: &Terminal) -> Result<Exi
 /// Merges the folders of the shards, and prints the report.
 pub(crate) fn merge(arguments: &MergeArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
     arguments.parts.iter().chain([&arguments.out]).try_for_each(|folder| protect(folder))?;
-    let output = Output::open(&OutputOptions::of_merge(arguments))?;
+    let accepted = output::read_accepted(arguments.expect.as_deref())?;
+    let output = Output::open(&OutputOptions::of_merge(arguments), accepted)?;
     let (outline, results, repeat) =
         SearchFolder::merge(&arguments.parts, &arguments.out).map_err(CommandError::Message)?;
     let searched =
@@ -245,6 +259,15 @@ impl Session<'_> {
     }
 }
 
+/// Only real time has no other command for a scenario with faults.
+fn run_with_own_faults(venue: &dyn Venue, terminal: &Terminal) -> Result<Exit, CommandError> {
+    if venue.backend() == Backend::RealTime {
+        return real_time::replay(venue, terminal);
+    }
+    let why = "the scenario has faults, but `rcsim test` chooses its own; remove them, or use `rcsim run`";
+    Err(CommandError::Message(why.to_owned()))
+}
+
 /// The arguments with the options that rcsim adds to a test runner.
 fn with_runner_options(arguments: &TestArguments) -> (TestArguments, CommandKind) {
     let mut arguments = arguments.clone();
@@ -311,21 +334,14 @@ fn protect(folder: &Path) -> Result<(), CommandError> {
     used_files::protect(&SearchFolder::file_in(folder), "the file of results")
 }
 
-fn default_source() -> ScenarioSource {
-    let text = json!({ "name": "no faults", "cluster": { "settings": { "cluster-node-timeout": "2s" } }, "end": "timeline" });
-    ScenarioSource {
-        name: "built in".to_owned(),
-        text: text.to_string(),
-        imported: None,
-        defaults: Vec::new(),
-        has_binaries: false,
-    }
-}
-
 /// Keeps the repeat of a finding from stopping at the first failed test, which might give another outcome.
 fn add_whole_runs(repeat: &mut Vec<Option<String>>) {
+    add_option(repeat, "--whole-runs".to_owned());
+}
+
+fn add_option(repeat: &mut Vec<Option<String>>, option: String) {
     let position = repeat.iter().position(Option::is_none).unwrap_or(0);
-    repeat.insert(position, Some("--whole-runs".to_owned()));
+    repeat.insert(position, Some(option));
 }
 
 /// `rcsim`, these words, the place of a file, and the options.

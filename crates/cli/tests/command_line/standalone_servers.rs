@@ -59,10 +59,36 @@ fn cm_41_the_settings_of_a_compose_file_decide_whether_a_restart_keeps_all_datab
             "cache: {{ image: 'redis:7.0', command: 'redis-server {options}', ports: ['6380:6379'] }}"
         );
         let folder = workplace_with("standalone-persistence", &[&service]);
-        let report = search(&folder, "compose.yml", "stores 6380", 5);
+        let report = search(&folder, "compose.yml --fail-on any", "stores 6380", 5);
         assert_eq!(outcomes(&report, "node-restarts"), ["passed", after_restart], "{options}");
         assert_eq!(outcomes(&report, "node-dies"), ["passed", after_crash], "{options}");
     }
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_restarted_server_answers_again_after_a_second() {
+    let folder = workplace_with("standalone-restart", &[]);
+    let program = r#"
+import socket, time
+for attempt in range(4):
+    try:
+        with socket.create_connection(("127.0.0.1", 6379), timeout=0.5) as server:
+            server.sendall(b"GET a\r\n")
+            if server.recv(99):
+                break
+    except OSError:
+        pass
+    time.sleep(0.5)
+else:
+    assert False, "no answer"
+"#;
+    std::fs::write(folder.join("plain.py"), program).unwrap();
+    let report = search(&folder, "--standalone", "", 5);
+    assert_eq!(
+        [outcomes(&report, "node-restarts"), outcomes(&report, "node-dies")],
+        [["passed"], ["review"]]
+    );
 }
 
 #[test]

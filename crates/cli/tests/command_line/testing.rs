@@ -36,11 +36,11 @@ pub(crate) fn findings(report: &Value) -> Vec<String> {
     report["findings"].as_array().unwrap().iter().map(describe).collect()
 }
 
-/// Each row has an application, its exit code, and its first finding.
+/// Each row has an application, its exit code, and the beginning of its first finding.
 fn assert_first_findings(folder: &Path, options: &str, rows: &[(&str, i32, &str)]) {
     for (application, code, expected) in rows {
         let found = findings(&search(folder, options, application, *code));
-        assert_eq!(found.first().map_or("", String::as_str), *expected, "{application}: {found:?}");
+        assert!(found[0].starts_with(expected), "{application}: {found:?}");
     }
 }
 
@@ -59,23 +59,26 @@ fn outcome_of_reset<'a>(report: &'a Value, command: &str) -> &'a Value {
 #[ignore = "slow"]
 fn harm_in_the_record_is_a_finding_even_if_the_program_passes() {
     let rows = [
-        ("counts", 1, "reply-lost [ran-twice-failed] wrong result: counted twice"),
+        ("counts", 1, "reply-lost [ran-twice-failed] wrong result: counted twice (INCR b)"),
         ("counts lenient", 5, "reply-lost [ran-twice] review: INCR b ran twice"),
         ("expires_in_two_steps", 1, "reply-lost [ttl-lost] wrong result: b is left without its TTL"),
         ("expires_in_two_steps always", 5, "reply-lost [ran-twice] review: INCR b ran twice"),
         ("updates_a_session", 1, "app-paused-before [ttl-lost] wrong result: b is left without its TTL"),
         ("caches", 5, "write-lost [lost-write] depends on a write that Redis may lose: not cached"),
         ("beats fragile", 1, "reply-lost [not-resumed] never recovers: SET b does not resume"),
-        ("beats", 5, "host-silent [silent-host] review: the client keeps waiting for a silent host"),
         (
             "stays_on_one_node",
             1,
             "slot-half-moved [not-followed] wrong result: ASK is not followed up for SET",
         ),
         ("never_recovers", 1, "node-gone [never-ends] never recovers: node dies (GET b)"),
-        ("gives_up", 5, "node-replaced [gave-up] gave up while a node was down"),
+        ("gives_up", 0, "node-replaced [gave-up] gave up while a node was down"),
     ];
-    assert_first_findings(&workplace("test-harm"), "", &rows);
+    let folder = workplace("test-harm");
+    assert_first_findings(&folder, "", &rows);
+    // This twin ends too soon after a failover with the default node timeout.
+    let twin = ("beats", 0, "host-silent [silent-host] advice: the client keeps waiting for a silent host");
+    assert_first_findings(&folder, "--set cluster-node-timeout=2s", &[twin]);
 }
 
 #[test]
@@ -102,16 +105,16 @@ fn the_faults_that_people_report_are_tried_or_listed() {
         (
             "stays_on_one_node",
             1,
-            "host-silent [silent-host] review: the client keeps waiting for a silent host",
+            "host-silent [silent-host] advice: the client keeps waiting for a silent host",
         ),
-        ("remembers_addresses numbers", 5, "new-addresses [old-addresses] review: the client does not find"),
+        ("remembers_addresses numbers", 0, "new-addresses [old-addresses] advice: the client does not find"),
         ("reads_a_replica", 1, "replica-loading [gave-up] gave up on LOADING"),
         ("reads_a_replica", 1, "[replica-behind] depends on a replica that may be behind: stale"),
     ] {
         let found = findings(&search(&folder, "", application, code));
         assert!(found.iter().any(|it| it.contains(expected)), "{application}: {found:?}");
     }
-    let report = search(&folder, "", "remembers_addresses", 5);
+    let report = search(&folder, "--set cluster-node-timeout=2s", "remembers_addresses", 0);
     assert_eq!([outcome(&report, "new-addresses"), outcome(&report, "host-silent")], ["passed", "passed"]);
     assert_eq!(outcome(&search(&folder, "", "listens", 5), "message-missed"), "depends");
     let options = r#"--port 7000 --set "cluster.settings.requirepass=it's me" --budget 0s"#;
@@ -139,7 +142,9 @@ fn a_pause_outlasts_the_shorter_ttl_of_a_script() {
     let report = search(&workplace("test-two-ttls"), "", "locks", 5);
     let found = findings(&report);
     assert!(
-        found.contains(&"app-paused [expired-key] depends on a key that may expire: two holders".to_owned()),
+        found.iter().any(
+            |it| it.starts_with("app-paused [expired-key] depends on a key that may expire: two holders")
+        ),
         "{found:?}"
     );
     assert!(report["not_tried"].to_string().contains("pauses past a TTL"), "{report}");
@@ -153,7 +158,7 @@ fn a_window_that_ends_during_a_delay_is_no_wrong_result() {
         r#"{ "at": "0s", "exec": ["./python", "-S", "shop.py", "counts", "lenient"], "as": "other" }"#;
     for options in [String::new(), format!("lost.json --allow-exec --set 'timeline=[{other}]'")] {
         let report = search(&folder, &options, "limits_by_clock", 5);
-        assert!(findings(&report).iter().any(|it| it.ends_with("on timing: wrong count")), "{report}");
+        assert!(findings(&report).iter().any(|it| it.contains("on timing: wrong count")), "{report}");
     }
 }
 
@@ -176,7 +181,7 @@ fn a_long_program_is_killed_too_and_gets_the_time_to_start_again() {
     let folder = workplace("test-long");
     let report = search(&folder, "", "migrates_slowly 350", 1);
     let bugs = Vec::from_iter(findings(&report).into_iter().filter(|it| !it.contains("depends")));
-    assert_eq!(bugs, ["app-killed [nothing-to-cope] wrong result: the job is half done"]);
+    assert_eq!(bugs, ["app-killed [nothing-to-cope] wrong result: the job is half done (SET {b}:taken)"]);
     assert!(report["not_tried"].to_string().contains("faults at DBSIZE"), "{report}");
     let longer = bash(&folder, &format!("rcsim test -- {SHOP} migrates_slowly 400"), 2);
     assert_says(&longer, &["still runs after 360s", "--set until=3600s"]);
@@ -278,13 +283,17 @@ fn a_saved_finding_survives_edits_and_needs_its_request() {
 fn the_repeat_of_each_finding_has_its_outcome_and_passes_once_the_bug_is_fixed() {
     let folder = workplace("test-repeats");
     for (application, code) in
-        [("stays_on_one_node", 1), ("reads_a_replica", 1), ("remembers_addresses numbers", 5)]
+        [("stays_on_one_node", 1), ("reads_a_replica", 1), ("remembers_addresses numbers", 0)]
     {
         for finding in search(&folder, "", application, code)["findings"].as_array().unwrap() {
             let command =
                 finding["command"].as_str().unwrap().replace("rcsim test", "rcsim test --format json");
-            let is_bug = finding["outcome"] == "wrong-result";
-            let again = object(&bash(&folder, &command, if is_bug { 1 } else { 5 }));
+            let code = match finding["outcome"].as_str().unwrap() {
+                "wrong-result" => 1,
+                "gave-up" | "advice" => 0,
+                _ => 5,
+            };
+            let again = object(&bash(&folder, &command, code));
             assert_eq!(again["findings"][0]["id"], finding["id"]);
         }
     }
@@ -311,6 +320,24 @@ fn resuming_a_search_of_an_earlier_version_moves_its_results_aside() {
     assert_eq!(std::fs::read_to_string(folder.join("old/rcsim-0.5.0/test-runs.jsonl")).unwrap(), stored);
     assert_says(&bash(&folder, "rcsim merge old/rcsim-0.5.0 --out merged", 1), &["counted twice"]);
     assert!(!bash(&folder, &format!("{resume} counts"), 1).stderr.contains("began this search"));
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_cluster_is_a_current_one_unless_an_earlier_release_wrote_the_accepted_findings() {
+    let folder = workplace("test-default-cluster");
+    let stored = include_str!("../../../../tests/compatibility/0.5/search/accepted.txt");
+    std::fs::write(folder.join("old.txt"), stored).unwrap();
+    for (options, code, version, timeout) in [
+        ("--write-expected new.txt", 1, "redis-8", "15s"),
+        ("--expect new.txt", 0, "redis-8", "15s"),
+        ("--expect old.txt", 0, "redis-7.0", "2s"),
+        ("--set cluster.version=valkey-9.1 --set cluster-node-timeout=5s", 1, "valkey-9.1", "5s"),
+    ] {
+        let report = search(&folder, &format!("--shard 1/99 {options}"), "counts", code);
+        let expected = format!("cluster: {version}, 3 masters and 3 replicas, node timeout {timeout}");
+        assert!(report["conditions"][0].as_str().unwrap().starts_with(&expected), "{options}: {report}");
+    }
 }
 
 #[test]
@@ -380,7 +407,7 @@ fn real_time_finds_the_same_and_repeats_it() {
     let folder = workplace("test-real-time");
     bash(&folder, "sed -i '/settimeout/d' shop.py", 0);
     let report = search(&folder, "--real-time --shard 1/99", "counts", 1);
-    assert_eq!(findings(&report), ["reply-lost [ran-twice-failed] wrong result: counted twice"]);
+    assert_eq!(findings(&report), ["reply-lost [ran-twice-failed] wrong result: counted twice (INCR b)"]);
     let repeat = report["findings"][0]["command"].as_str().unwrap();
     assert_says(&bash(&folder, repeat, 1), &["counted twice"]);
     assert_says(&bash(&folder, &format!("{repeat} lenient"), 5), &["review: INCR b ran twice"]);

@@ -127,7 +127,7 @@ fn a_flaky_check_blames_no_fault_unless_the_fault_always_fails_it() {
     assert_says(&bash(&folder, repeat, 5), &["also fails without faults with --seed", "no fault is blamed"]);
     search(&folder, &format!("{options} --expect known.txt"), "races", 0);
     let buggy = search(&folder, &format!("{options} --expect known.txt --fail-on review"), "races buggy", 5);
-    assert!(findings(&buggy)[0].ends_with("review: out of order"), "{buggy}");
+    assert!(findings(&buggy)[0].ends_with("review: out of order (GET b)"), "{buggy}");
 }
 
 #[test]
@@ -139,7 +139,7 @@ fn a_resumed_search_drops_half_a_character_and_adds_to_its_accepted_findings() {
     search(&folder, "--shard 1/99 --resume a --write-expected known.txt", "counts", 1);
     assert_eq!(
         bash(&folder, "tail -n +2 known.txt", 0).stdout,
-        "gave up*\nwrong result: AssertionError: counted twice\n"
+        "gave up*\nwrong result: AssertionError: counted twice (INCR b)\n"
     );
     let resume = format!("rcsim test --resume a --write-expected lost.txt -- {SHOP} counts");
     assert_says(&bash(&folder, &format!("echo mine >lost.txt; {resume}"), 2), &["already exists"]);
@@ -156,7 +156,7 @@ fn a_client_without_cluster_support_is_told_what_works() {
         bash(&folder, &format!("rcsim test {options} -- ./python -S -c '{client}'"), code)
     };
     assert_says(&test("", 2), &["no cluster client", "--set cluster.masters=1"]);
-    assert_says(&test("--set cluster.masters=1 --shard 1/99", 5), &["when the reply is lost after INCR a"]);
+    assert_says(&test("--set cluster.masters=1 --shard 1/99", 0), &["when the reply is lost after INCR a"]);
 }
 
 #[test]

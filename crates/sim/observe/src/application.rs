@@ -69,7 +69,12 @@ impl std::fmt::Display for Gap {
         match self {
             Gap::SystemCall(name) => write!(f, "the system call {name} failed with ENOSYS"),
             Gap::IgnoredOption(name) => write!(f, "{name} had no effect"),
-            Gap::Service(address) if address.ip().is_loopback() || address.ip().is_unspecified() => write!(
+            Gap::Service(address) if is_local(address) && address.port() == 6379 => write!(
+                f,
+                "nothing listens at {address}; for one server there, use `rcsim test --standalone`, and for a cluster, \
+                 add `--port 6379`"
+            ),
+            Gap::Service(address) if is_local(address) => write!(
                 f,
                 "nothing listens at {address}; if the cluster is expected there, add `--port {}`",
                 address.port()
@@ -79,6 +84,10 @@ impl std::fmt::Display for Gap {
             Gap::Program { path, reason } => write!(f, "{path:?} was not started: {reason}"),
         }
     }
+}
+
+fn is_local(address: &std::net::SocketAddr) -> bool {
+    address.ip().is_loopback() || address.ip().is_unspecified()
 }
 
 /// The paths that a program sees. They move objects in its memory, which can change a run.

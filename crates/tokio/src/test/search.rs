@@ -20,9 +20,9 @@ impl Test {
     /// path of a saved finding, only that fault is tried.
     ///
     /// # Errors
-    /// The report, unless all findings are [accepted](Test::accept). Each is a *wrong result*, *never recovers*, is for
-    /// *review*, *gave up* on the error that it got, *depends* on what Redis does not guarantee, or is *flaky*. Another
-    /// error if the test fails without faults, gets no request served, or has faults of its own.
+    /// The report, if a finding that is not [accepted](Test::accept) is a *wrong result*, *never recovers*, is for *review*,
+    /// *depends* on what Redis does not guarantee, or is *flaky*. Giving up on an error, and advice on a client's settings,
+    /// are no failure. Another error if the test fails without faults, gets no request served, or has faults of its own.
     pub fn search(&self, mut body: impl FnMut(&mut Sim) -> Result + Send) -> Result {
         #[cfg(feature = "binaries")]
         if let Some(servers) = &self.servers {
@@ -32,7 +32,7 @@ impl Test {
     }
 
     /// Findings that do not fail a [search](Test::search), one on each line, as in the file of `rcsim test --expect`. A line
-    /// may end in `*` for any text, as in `gave up*`. May be called repeatedly.
+    /// may end in `*` for any text, as in `depends*`. May be called repeatedly.
     pub fn accept(mut self, findings: &str) -> Test {
         let lines = findings.trim_start_matches('\u{feff}').split(['\n', '\r']);
         self.accepted.extend(lines.map(str::to_owned));

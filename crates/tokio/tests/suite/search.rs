@@ -1,5 +1,7 @@
 //! A fault at each kind of request.
 
+use std::time::Duration;
+
 use rcsim_tokio::Result;
 use rcsim_tokio::prelude::*;
 use rcsim_tokio::redis::node;
@@ -32,7 +34,7 @@ fn only_a_killable_host_is_killed_and_its_finding_repeats() -> Result {
     let (passed, report) = run_self("spared");
     assert!(passed && report.contains("not tried: killing app"), "{report}");
     let (passed, report) = run_self("killed");
-    assert!(!passed && report.contains(".accept(\"wrong result: counted twice\")"), "{report}");
+    assert!(!passed && report.contains(".accept(\"wrong result: counted twice (INCR b)\")"), "{report}");
     let command = report.lines().find_map(|line| line.strip_prefix("  repeat: ")).expect(&report);
     for (role, text) in
         [("killed", "wrong result: counted twice"), ("without the request", "met none of the faults")]
@@ -89,6 +91,29 @@ fn harm_fails_a_search_whose_hosts_pass() {
         test.search(|sim| sim.block_on("app", work())),
         &["wrong result: b is left without its TTL"],
     );
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_advice_for_a_silent_host_works_with_redis_rs() -> Result {
+    let reads = |timeout: Option<Duration>| async move {
+        let mut builder = redis::cluster::ClusterClient::builder(rcsim_tokio::redis::urls());
+        builder = builder.response_timeout(timeout.unwrap_or(Duration::from_secs(9999)));
+        cmd("GET")
+            .arg("b")
+            .exec_async(&mut rcsim_tokio::redis::cluster_with(&builder.build()?).await?)
+            .await?;
+        Ok(())
+    };
+    if let Some(role) = role() {
+        let timeout = (role == "advised").then_some(Duration::from_secs(2));
+        return quick_failovers().search(|sim| sim.block_on("app", reads(timeout)));
+    }
+    for (role, has_advice) in [("patient", true), ("advised", false)] {
+        let (passed, report) = run_self(role);
+        assert!(passed && report.contains("set `response_timeout`") == has_advice, "{report}");
+    }
+    Ok(())
 }
 
 #[test]

@@ -9,8 +9,10 @@ use rcsim_scenario::Span;
 use crate::judge::LONGEST_ID_MESSAGE;
 use crate::{Failure, Finding, Outcome};
 
-const HEAD: &str =
-    "# Findings of `rcsim test` that do not fail it. A * at the end of a line stands for any text.\n";
+const HEAD: &str = "# The accepted findings of `rcsim test`. A * at the end of a line stands for any text.\n";
+/// The first line that rcsim 0.5 and 0.6 wrote.
+const EARLIER_HEAD: &str =
+    "# Findings of `rcsim test` that do not fail it. A * at the end of a line stands for any text.";
 
 const LIMIT_START: &str = "limit:";
 const LIMIT_COMMENT: &str =
@@ -22,6 +24,7 @@ const LIMIT_COMMENT: &str =
 pub struct Accepted {
     lines: Vec<String>,
     limit: Option<RunLimit>,
+    is_of_earlier_release: bool,
 }
 
 /// How far an unfinished search has got. A search with its findings accepted has none to confirm, so with the same
@@ -71,7 +74,7 @@ impl Accepted {
                 return Err((number, format!("a finding begins with one of: {}", titles.join(", "))));
             }
         }
-        Ok(Accepted { lines, limit })
+        Ok(Accepted { lines, limit, is_of_earlier_release: text.contains(EARLIER_HEAD) })
     }
 
     /// The number of runs after which a search with this budget stops; `None` if it goes as far as it can.
@@ -81,12 +84,18 @@ impl Accepted {
 
     /// Whether a text is one that [`Accepted::text_for`] has begun.
     pub fn is_written_by_rcsim(text: &str) -> bool {
-        text.lines().next() == HEAD.lines().next()
+        text.lines().next() == HEAD.lines().next() || text.lines().next() == Some(EARLIER_HEAD)
+    }
+
+    /// Whether rcsim 0.5 or 0.6 has written its file. Their servers and timeouts gave other findings than today's.
+    pub fn is_of_earlier_release(&self) -> bool {
+        self.is_of_earlier_release
     }
 
     /// The text of a file that accepts these findings. It keeps its `earlier` text, which may be empty, apart from the limit.
     pub fn text_for(findings: &[Finding<'_>], earlier: &str, limit: Option<RunLimit>) -> String {
-        let start = if earlier.is_empty() { HEAD } else { earlier };
+        // The new findings are those of today's default cluster.
+        let start = if earlier.is_empty() { HEAD } else { &earlier.replace(EARLIER_HEAD, HEAD.trim_end()) };
         let kept =
             start.trim_end().lines().filter(|line| !line.starts_with(LIMIT_START) && *line != LIMIT_COMMENT);
         let mut text = String::from_iter(kept.flat_map(|line| [line, "\n"]));
@@ -131,7 +140,9 @@ impl Accepted {
 /// A line also accepts a failure under the names that it may have had before.
 fn accepts_failure(line: &str, failure: &Failure) -> bool {
     // Otherwise `depends on timing*` would come to accept the findings that depend on anything else.
-    let is_too_broad = line.starts_with(&Outcome::Depends.title("")) && !line.contains(':');
+    let is_too_broad = failure.outcome == Outcome::Depends
+        && line.starts_with(&Outcome::Depends.title(""))
+        && !line.contains(':');
     accepts(line, &failure.id) || !is_too_broad && failure.former_ids.iter().any(|id| accepts(line, id))
 }
 

@@ -127,11 +127,14 @@ impl Failure {
 
     fn renamed(&self, outcome: Outcome, rule: &str, evidence: String) -> Failure {
         let id = format!("{}: {}", outcome.title(""), self.subject);
+        // Earlier releases renamed the failure in the same way.
+        let own_title = format!("{}: ", self.outcome.title(&self.occasion));
+        let former_subjects = self.former_ids.iter().filter_map(|it| it.strip_prefix(&own_title));
         Failure {
             group: id.clone(),
             cause: None,
             id,
-            former_ids: Vec::new(),
+            former_ids: former_subjects.map(|subject| format!("{}: {subject}", outcome.title(""))).collect(),
             outcome,
             rule: Some(rule.to_owned()),
             occasion: String::new(),

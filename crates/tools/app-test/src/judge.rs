@@ -1,7 +1,7 @@
 //! The outcome of one injection.
 //!
 //! The recorded requests and the data decide whether there is a bug. What the program prints is quoted, and can move a
-//! finding from "gave up" or "depends" to "review", which all have the same exit code.
+//! finding between the outcomes that are no bugs. It excuses a bug only if an idle program has printed a failed test.
 //!
 //! | Module | Contents |
 //! |---|---|
@@ -11,6 +11,7 @@
 //! | `baseline` | what is usual, according to the run without faults |
 //! | `errors`, `resumption`, `subscriptions` | errors that are ignored or go on; work that does not resume |
 //! | `key_lives`, `repeats` | keys that lose their TTL; writes that run twice |
+//! | `endings` | tests that end before their fault, and commands that outlive their tests |
 //! | `client_defaults` | the weaknesses that most clients have unless they are configured |
 //! | `losses`, `expiries`, `replicas`, `messages`, `delays` | what Redis does not guarantee |
 //! | `output` | the only part that reads what the program has printed |
@@ -20,6 +21,7 @@ mod attempts;
 mod baseline;
 mod client_defaults;
 mod delays;
+mod endings;
 mod errors;
 mod expiries;
 mod facts;
@@ -46,7 +48,7 @@ pub(crate) use baseline::Baseline;
 use facts::Facts;
 pub(crate) use names::{LONGEST_ID_MESSAGE, failed_checks};
 use record::Record;
-pub(crate) use rules::{NOTHING_TO_COPE, RAN_TWICE};
+pub(crate) use rules::{LEFT_OPEN, NEVER_ENDS, NOTHING_TO_COPE, RAN_TWICE};
 
 /// Makes a control run; `None` if it could not be judged.
 pub(crate) type Control<'a> = &'a mut dyn FnMut(&Scenario) -> Option<Observed>;

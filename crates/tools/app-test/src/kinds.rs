@@ -1,5 +1,7 @@
 //! Groups the requests of a run into kinds: a command with the pattern of its first key, or a script.
 
+mod effects;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use rcsim_node::matches_glob;
@@ -13,6 +15,7 @@ use rcsim_scenario::{RequestFilter, RequestMoment};
 
 use crate::fault::RequestTrigger;
 use crate::pattern;
+pub(crate) use effects::{Variant, group_by_effect};
 
 const SCRIPTS: [&str; 6] = ["EVAL", "EVALSHA", "FCALL", "EVAL_RO", "EVALSHA_RO", "FCALL_RO"];
 /// The commands whose first argument is a channel or a pattern.

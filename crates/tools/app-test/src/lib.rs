@@ -44,4 +44,6 @@ pub use result::{Failure, InjectionResult, Outcome, Results};
 pub use runs::{Extent, Runner};
 pub use schedule::{Budget, Job, Schedule};
 pub use setup::SetupProblem;
-pub use suite::{AfterFailure, CommandKind, PYTEST_REPORTER, Watch, reporter_source, with_runner_options};
+pub use suite::{
+    AfterFailure, CommandKind, Watch, extra_time, node_reporter, pytest_reporter, with_runner_options,
+};

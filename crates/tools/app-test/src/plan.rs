@@ -4,12 +4,14 @@
 //! |---|---|
 //! | `aim` | whether a fault fits a request |
 //! | `limits` | the faults that this cluster or this way of running rules out, and the list of what is not tried |
+//! | `conditions` | the cluster and the timeouts, as the report names them |
 //! | `order` | the order in which the injections are made |
 //! | `outline` | what a report needs to know of the plan |
 //! | `early_ends` | the test after which each run can end |
 //! | `saved` | the search that consists of one saved finding |
 
 mod aim;
+mod conditions;
 mod early_ends;
 mod limits;
 mod order;
@@ -29,8 +31,9 @@ use rcsim_scenario::{RunEnd, Scenario, Span};
 use crate::fault::{Dose, Fault, RequestTrigger};
 use crate::flaky::Flakiness;
 use crate::judge::Baseline;
-use crate::kinds::{self, Call, Kind};
+use crate::kinds::{self, Call, Kind, Variant};
 use aim::Surroundings;
+use conditions::conditions;
 use early_ends::EarlyEnds;
 use limits::Limits;
 pub use limits::servers_beside;
@@ -39,7 +42,7 @@ pub use saved::SavedFinding;
 
 /// What a run gets beyond its faults and its length without them, before `until` heals all.
 const MARGIN: Span = Span::from_secs(30);
-/// A standalone server has no node timeout to go by, so it is away for as long as a node of the default cluster.
+/// A standalone server has no node timeout to go by, so it is away for as long as a crashed container might be.
 const STANDALONE_OUTAGE: Span = Span::from_secs(8);
 const MOST_PAIRS: usize = 20;
 
@@ -90,6 +93,8 @@ pub struct Search {
 struct SentKind {
     application: usize,
     kind: Kind,
+    /// As in its [`Variant`].
+    first_call: Option<usize>,
     requests: usize,
 }
 
@@ -107,21 +112,26 @@ impl Search {
     /// `calm` is the run of `base`, which has no faults. `None` if no application has sent a request in it.
     pub fn plan(base: &Scenario, calm: &Summary, abilities: &Abilities) -> Option<Search> {
         let applications = &calm.applications;
-        let groups = Vec::from_iter(applications.iter().map(kinds::group));
-        let calls = Vec::from_iter(groups.iter().flatten().flat_map(|(_, calls)| calls));
+        let groups = Vec::from_iter(applications.iter().map(kinds::group_by_effect));
+        let calls = Vec::from_iter(groups.iter().flatten().flat_map(|it| &it.calls));
         let mut search = Search::without_injections(base, calm, abilities.backend);
         search.base.until = time_limit(calm, &calls)?.max(base.until);
         let limits = Limits::of(base, calm, abilities, &calls);
         let mut singles = Vec::new();
         for (index, (application, group)) in applications.iter().zip(&groups).enumerate() {
             let surroundings = Surroundings::new(&limits, application, group);
-            for (kind, calls) in group {
+            for variant @ Variant { kind, first_call, calls } in group {
                 for fault in Fault::ALL {
                     singles.extend(surroundings.aim(fault, search.kinds.len(), calls));
                 }
-                let label = search.label(&calls[0], kind, calm);
+                let label = search.label(variant, calm);
                 search.outline.kinds.push(label);
-                search.kinds.push(SentKind { application: index, kind: kind.clone(), requests: calls.len() });
+                search.kinds.push(SentKind {
+                    application: index,
+                    kind: kind.clone(),
+                    first_call: *first_call,
+                    requests: calls.len(),
+                });
             }
         }
         singles.shared_sort_by_key(|it| (it.fault > Fault::Crash, !it.is_first, it.fault, it.kind));
@@ -131,6 +141,7 @@ impl Search {
         search.outline.injections = search.injections.iter().map(faults).collect();
         search.outline.requests = calls.len() as u64;
         search.outline.not_tried = limits.not_tried();
+        search.outline.conditions = conditions(base, calm, abilities.backend);
         Some(search)
     }
 
@@ -188,14 +199,16 @@ impl Search {
     }
 
     /// The name of a kind in the report.
-    fn label(&self, first: &Call<'_>, kind: &Kind, calm: &Summary) -> String {
+    fn label(&self, variant: &Variant<'_>, calm: &Summary) -> String {
+        let first = &variant.calls[0];
         let masked = first.masked_kind(&self.secrets).expect("the call has a kind");
         let mut label = masked.label();
-        if masked != *kind {
+        if masked != variant.kind {
             // Without their variables, the rows of several masked keys would look the same.
             let variables = variables_in(first.subject().unwrap_or_default(), calm);
             label.extend(variables.iter().map(|name| format!(" (${name})")));
         }
+        label.extend(variant.first_call.map(|position| format!(" (call {position})")));
         match self.applications.len() {
             1 => label,
             _ => format!("{}: {label}", first.sender.name),

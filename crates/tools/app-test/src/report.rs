@@ -36,7 +36,7 @@ pub struct Report<'a> {
     pub findings: Vec<Finding<'a>>,
 }
 
-/// What the injections at one kind with the faults of one column have shown. The least counts.
+/// What the injections at one kind with the faults of one column have shown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Cell {
     Failed(Outcome),
@@ -95,7 +95,7 @@ impl<'a> Report<'a> {
                 Some(_) => Cell::NotJudged,
             };
             let known = cells.entry((kind, fault.column())).or_insert(cell);
-            *known = cell.min(*known);
+            *known = std::cmp::min_by_key(cell, *known, |it| it.rank());
         }
         let columns = BTreeSet::from_iter(cells.keys().map(|(_, column)| *column));
         let mut rows = Vec::new();
@@ -108,11 +108,19 @@ impl<'a> Report<'a> {
 }
 
 impl Cell {
+    /// The least counts, so an outcome that passes hides none that does not.
+    fn rank(self) -> (bool, Cell) {
+        let fails = matches!(self, Cell::Failed(outcome) if !outcome.is_harmless());
+        (!fails, self)
+    }
+
     const fn word(self) -> &'static str {
         match self {
             Cell::Failed(Outcome::WrongResult) => "WRONG",
             Cell::Failed(Outcome::NeverRecovers) => "STUCK",
             Cell::Failed(Outcome::Review) => "review",
+            Cell::Failed(Outcome::CutShort) => "cut short",
+            Cell::Failed(Outcome::Advice) => "advice",
             Cell::Failed(Outcome::GaveUp) => "gave up",
             Cell::Failed(Outcome::Depends) => "depends",
             Cell::Failed(Outcome::Flaky) => "flaky",

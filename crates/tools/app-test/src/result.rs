@@ -31,12 +31,16 @@ pub enum Outcome {
     NeverRecovers,
     /// Only a person can tell whether it has handled an error correctly.
     Review,
+    /// Its test runner has ended it before the fault was over, so its recovery was not tested.
+    CutShort,
     /// It has ended with the error that it got.
     GaveUp,
     /// It needs something that Redis does not guarantee.
     Depends,
     /// It also fails without faults with some seeds, so no fault is blamed.
     Flaky,
+    /// It has a weakness that most clients have unless they are configured.
+    Advice,
 }
 
 /// A run that has failed, or whose record shows harm.
@@ -48,7 +52,7 @@ pub struct Failure {
     pub(crate) cause: Option<String>,
     /// The line that accepts it.
     pub id: String,
-    /// The part of its ID after the outcome.
+    /// The part of its ID after the outcome, without the request that a flaky failure has nothing to do with.
     pub(crate) subject: String,
     /// What has failed in it, in words that are the same for all seeds. It is empty if the finding is not about that.
     pub(crate) checks: Vec<String>,
@@ -87,14 +91,19 @@ pub struct Failure {
 }
 
 impl Outcome {
-    pub(crate) const ALL: [Outcome; 6] = {
+    pub(crate) const ALL: [Outcome; 8] = {
         use Outcome::*;
-        [WrongResult, NeverRecovers, Review, GaveUp, Depends, Flaky]
+        [WrongResult, NeverRecovers, Review, CutShort, GaveUp, Depends, Flaky, Advice]
     };
 
-    /// Whether it fails the search. The others make it inconclusive.
+    /// Whether it is a certain bug.
     pub fn is_bug(self) -> bool {
         self <= Outcome::NeverRecovers
+    }
+
+    /// Whether a correct program has it too, so that it fails a search only on request.
+    pub(crate) fn is_harmless(self) -> bool {
+        matches!(self, Outcome::GaveUp | Outcome::Advice)
     }
 
     /// Its word in JSON, which never changes.
@@ -103,6 +112,8 @@ impl Outcome {
             Outcome::WrongResult => "wrong-result",
             Outcome::NeverRecovers => "never-recovers",
             Outcome::Review => "review",
+            Outcome::CutShort => "cut-short",
+            Outcome::Advice => "advice",
             Outcome::GaveUp => "gave-up",
             Outcome::Depends => "depends",
             Outcome::Flaky => "flaky",

@@ -3,6 +3,7 @@
 use rcsim_report::secrets::outgoing;
 use rcsim_scenario::Scenario;
 
+use crate::judge::{LEFT_OPEN, NEVER_ENDS};
 use crate::suite::TestReport;
 use crate::{Failure, InjectionResult, Observed, Search, Watch};
 
@@ -68,12 +69,12 @@ impl Search {
             return (result, run);
         }
         let (mut whole_result, whole_run) = self.run_once(index, &Extent::Unstopped, runner);
-        let hangs = whole_run.as_ref().is_some_and(|it| it.ending.is_hang());
         let mut shows_harm = false;
         if let InjectionResult::Failed(failure) = &mut whole_result {
             failure.needs_whole_run = true;
             // A failed test often leaves a connection open, which keeps its runner alive and is no bug.
-            let is_only_left_open = hangs && failure.outcome.is_bug() && !report.is_stuck();
+            let hangs = matches!(failure.rule.as_deref(), Some(NEVER_ENDS | LEFT_OPEN));
+            let is_only_left_open = hangs && !report.is_stuck();
             shows_harm = failure.harm.is_some() && !is_only_left_open;
         }
         if is_doubtful || shows_harm { (whole_result, whole_run) } else { (result, run) }

@@ -26,7 +26,7 @@ use options::IN_BAND;
 pub use options::{CommandKind, with_runner_options};
 pub(crate) use progress::marks_failed_test;
 pub(crate) use report::TestReport;
-pub use report::{AfterFailure, PYTEST_REPORTER, reporter_source};
+pub use report::{AfterFailure, extra_time, node_reporter, pytest_reporter};
 pub use watch::Watch;
 
 /// The tests as they have passed without faults.

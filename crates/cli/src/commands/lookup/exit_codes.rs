@@ -53,9 +53,9 @@ const ALL: [ExitCode; 9] = [
         meaning: "The run did not test what it should: a fault had no effect, an expected event never happened or cannot \
                   be observed, no cluster was formed, or, with --require-judged, an invariant was not judged. The verdict \
                   line names the cause. JSON calls this verdict \"vacuous\".",
-        after_test: "there is no certain bug: the findings are for a person to review, or the program only gave up, is \
-                     flaky, or depends on what Redis does not guarantee. Without a finding, the faults did not reach its \
-                     requests.",
+        after_test: "there is no certain bug: the findings are for a person to review, a test ended before its fault \
+                     did, or the program is flaky or depends on what Redis does not guarantee. Without such a finding, \
+                     the faults did not reach its requests.",
     },
     ExitCode {
         number: "6",

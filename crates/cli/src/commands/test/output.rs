@@ -22,7 +22,6 @@ use crate::output::terminal::{Ansi, Terminal};
 pub(super) struct OutputOptions<'a> {
     format: ExploreFormat,
     fail_on: Option<FailOn>,
-    accepted: Option<&'a Path>,
     to_accept: Option<&'a Path>,
     page: Option<&'a Path>,
     folder: Option<&'a Path>,
@@ -60,7 +59,6 @@ impl<'a> OutputOptions<'a> {
         OutputOptions {
             format: arguments.format,
             fail_on: arguments.fail_on,
-            accepted: arguments.expect.as_deref(),
             to_accept: arguments.write_expected.as_deref(),
             page: arguments.html.as_deref(),
             folder,
@@ -72,7 +70,6 @@ impl<'a> OutputOptions<'a> {
         OutputOptions {
             format: arguments.format,
             fail_on: arguments.fail_on,
-            accepted: arguments.expect.as_deref(),
             to_accept: None,
             page: arguments.html.as_deref(),
             folder: Some(&arguments.out),
@@ -102,17 +99,12 @@ impl ExpectedFile {
 }
 
 impl Output {
-    /// Opens the files of `--expect`, `--write-expected` and `--html`, so that a wrong path is reported before the search.
-    pub(super) fn open(options: &OutputOptions<'_>) -> Result<Output, CommandError> {
-        let read = |path: &Path| {
-            Accepted::parse(&source::read(path)?.text).map_err(|(line, why)| {
-                CommandError::Message(format!("{}, line {line}: {why}", path.display()))
-            })
-        };
+    /// Opens the files of `--write-expected` and `--html`, so that a wrong path is reported before the search.
+    pub(super) fn open(options: &OutputOptions<'_>, accepted: Accepted) -> Result<Output, CommandError> {
         Ok(Output {
             format: options.format,
             fail_on: options.fail_on,
-            accepted: options.accepted.map(read).transpose()?.unwrap_or_default(),
+            accepted,
             to_accept: options
                 .to_accept
                 .map(|path| ExpectedFile::open(path, options.is_resumed))
@@ -184,6 +176,13 @@ impl Output {
         }
         written.map(|()| exit)
     }
+}
+
+/// Reads the file of `--expect`, if there is one.
+pub(super) fn read_accepted(path: Option<&Path>) -> Result<Accepted, CommandError> {
+    let Some(path) = path else { return Ok(Accepted::default()) };
+    Accepted::parse(&source::read(path)?.text)
+        .map_err(|(line, why)| CommandError::Message(format!("{}, line {line}: {why}", path.display())))
 }
 
 /// Saves the scenario of a finding, and returns its path. A file with another scenario stays, because somebody may have

@@ -23,6 +23,7 @@ use crate::output::terminal::Terminal;
 #[derive(Clone, Copy)]
 pub(super) struct Rerun<'a> {
     pub(super) arguments: &'a TestArguments,
+    pub(super) timeouts: simulated::Timeouts,
     pub(super) binaries: &'a OpenBinaries,
     /// Whether the budget still allows a run.
     pub(super) has_time: &'a dyn Fn() -> bool,
@@ -110,7 +111,11 @@ impl Rerun<'_> {
                     other => other,
                 })?;
         // A runner's reporter can shift the times of a run, so the replay has the same one as the finding.
-        let launcher = simulated::launcher(!self.arguments.whole_runs && !finding.failure.needs_whole_run);
+        let launcher = simulated::launcher(
+            &scenario,
+            self.timeouts,
+            !self.arguments.whole_runs && !finding.failure.needs_whole_run,
+        );
         let servers = self.binaries.servers_for(&scenario)?.with_programs(launcher);
         let options = Options { keep: Keep::All, ..Options::seeded(seed) };
         let mut recording = Recording::of(&scenario);

@@ -66,11 +66,19 @@ pub(super) fn plan(
         spinner.update_or_log(PROGRESS.to_owned());
         !interrupted.load(Ordering::Relaxed)
     };
-    let stopwatch = Stopwatch::start();
     let without_faults = saved.as_ref().map_or(venue.base(), SavedFinding::without_faults);
-    let calm = venue
-        .run(without_faults, Extent::Needed(None), &go_on)
-        .map_err(|error| CommandError::from_lines(&error))?;
+    let run_calm = || {
+        venue
+            .run(without_faults, Extent::Needed(None), &go_on)
+            .map_err(|error| CommandError::from_lines(&error))
+    };
+    let mut stopwatch = Stopwatch::start();
+    let mut calm = run_calm()?;
+    // The runs with faults are compared with one that starts as they do.
+    if venue.keep_compiled_files() && calm.ending == Ending::Passed {
+        stopwatch = Stopwatch::start();
+        calm = run_calm()?;
+    }
     let mut budget = Budget {
         length: Duration::from_nanos(arguments.budget.as_nanos()),
         plain_run: stopwatch.elapsed(),

@@ -14,10 +14,11 @@ use rcsim_report::escape::in_lines;
 use rcsim_report::verdict_word;
 use rcsim_scenario::Scenario;
 
-use super::{GoOn, Venue, around_file, default_source, standalone};
+use super::{GoOn, Venue, around_file, standalone};
 use crate::commands::serve;
 use crate::exit::{CommandError, Exit};
 use crate::input::arguments::{ProgramArguments, TestArguments};
+use crate::input::source::ScenarioSource;
 use crate::input::{program_inputs, secrets, source};
 use crate::output::terminal::Terminal;
 use crate::stopwatch::Stopwatch;
@@ -41,6 +42,7 @@ pub(super) struct RealTime<'a> {
 impl<'a> RealTime<'a> {
     pub(super) fn new(
         arguments: &'a TestArguments,
+        built_in: Option<ScenarioSource>,
         terminal: &Terminal,
     ) -> Result<RealTime<'a>, CommandError> {
         let refuse = |why: &str| Err(CommandError::Message(why.to_owned()));
@@ -49,8 +51,7 @@ impl<'a> RealTime<'a> {
                 "--real-time serves simulated nodes, whose clocks can show your date; leave out --server",
             );
         }
-        let alone = standalone::source_if_alone(arguments);
-        if arguments.standalone.is_some() && alone.is_none() {
+        if arguments.standalone.is_some() && !standalone::is_alone(arguments) {
             return refuse(
                 "--real-time serves a cluster or a standalone server, but not both; leave out --standalone, and start \
                  that server yourself",
@@ -63,9 +64,9 @@ impl<'a> RealTime<'a> {
             );
         }
         let common = &arguments.common;
-        let source = match arguments.scenario.as_deref() {
-            None => alone.unwrap_or_else(default_source),
-            name => source::find(name)?,
+        let source = match built_in {
+            Some(source) => source,
+            None => source::find(arguments.scenario.as_deref())?,
         };
         let source = source::readable(source, &common.compose, terminal)?;
         let (mut scenario, seed) = source::scenario(&source, common, terminal)?;

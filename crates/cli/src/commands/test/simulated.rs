@@ -1,19 +1,21 @@
 //! Runs the command of `rcsim test` inside the simulation.
 
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
 use rcsim_app_test::{
-    Abilities, AfterFailure, Backend, Ending, Extent, Observed, PYTEST_REPORTER, Watch, reporter_source,
+    Abilities, AfterFailure, Backend, Ending, Extent, Observed, Watch, extra_time, node_reporter,
+    pytest_reporter,
 };
 use rcsim_processes::{Launcher, Reporters, Written};
 use rcsim_runner::{Options, Servers};
 use rcsim_scenario::{ActionKind, Entry, Scenario, Span};
 
-use super::{GoOn, Venue, around_file, default_source, standalone};
+use super::{GoOn, Venue, around_file, standalone};
 use crate::exit::CommandError;
 use crate::input::arguments::{ProgramArguments, TestArguments};
 use crate::input::servers::OpenBinaries;
+use crate::input::source::ScenarioSource;
 use crate::input::{program_inputs, programs};
 use crate::output::terminal::Terminal;
 
@@ -21,42 +23,62 @@ use crate::output::terminal::Terminal;
 const TEST_WORDS: [&str; 11] =
     ["test", "tests", "pytest", "unittest", "jest", "vitest", "mocha", "ava", "rspec", "phpunit", "junit"];
 
+/// What the reporters do to the timeouts of a test runner.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Timeouts {
+    Stretched,
+    Kept,
+}
+
 pub(super) struct Simulated<'a> {
     arguments: &'a TestArguments,
+    timeouts: Timeouts,
     base: Scenario,
     is_from_compose: bool,
     servers: Servers,
     launcher: Arc<dyn Launcher>,
     /// `None` with `--no-branches`.
     branches: Option<Arc<dyn Launcher>>,
+    /// It replaces `branches` once the runs start with compiled files.
+    later_branches: OnceLock<Arc<dyn Launcher>>,
 }
 
 impl<'a> Simulated<'a> {
     pub(super) fn new(
         arguments: &'a TestArguments,
+        built_in: Option<ScenarioSource>,
+        timeouts: Timeouts,
         binaries: &OpenBinaries,
         terminal: &Terminal,
     ) -> Result<Simulated<'a>, CommandError> {
         let TestArguments { common, servers, program, .. } = arguments;
-        let alone = standalone::source_if_alone(arguments);
-        let is_alone = alone.is_some();
-        let source = match arguments.scenario.as_deref() {
-            None => alone.unwrap_or_else(default_source),
-            name => programs::find_source(name, (common, servers, program), terminal)?,
+        let source = match built_in {
+            Some(source) => source,
+            None => {
+                programs::find_source(arguments.scenario.as_deref(), (common, servers, program), terminal)?
+            }
         };
         let (mut scenario, seed) = programs::scenario(&source, common, program, terminal)?;
-        if !is_alone && let Some(port) = arguments.standalone {
+        if !standalone::is_alone(arguments)
+            && let Some(port) = arguments.standalone
+        {
             standalone::add_beside(&mut scenario, port)?;
         }
-        let launcher = launcher(!arguments.whole_runs);
+        let launcher = launcher(&scenario, timeouts, !arguments.whole_runs);
         Ok(Simulated {
             arguments,
+            timeouts,
             is_from_compose: source.imported.as_ref().is_some_and(|it| it.is_compose),
             servers: binaries.servers_for(&scenario)?.recording_ttls(),
             branches: (!arguments.no_branches).then(|| launcher.with_branches()),
+            later_branches: OnceLock::new(),
             launcher,
             base: Scenario { seed: Some(seed), ..scenario },
         })
+    }
+
+    fn branches(&self) -> Option<&Arc<dyn Launcher>> {
+        self.later_branches.get().or(self.branches.as_ref())
     }
 
     fn run_with(
@@ -112,11 +134,12 @@ impl Venue for Simulated<'_> {
         let watch = match extent {
             Extent::Whole => return self.run_with(scenario, Arc::clone(&self.launcher), None, go_on),
             Extent::Unstopped => {
-                return self.run_with(scenario, launcher(false), None, go_on);
+                return self.run_with(scenario, launcher(scenario, self.timeouts, false), None, go_on);
             }
             Extent::Needed(watch) => watch,
         };
-        match self.branches.clone().map(|launcher| self.run_with(scenario, launcher, watch.clone(), go_on)) {
+        match self.branches().cloned().map(|launcher| self.run_with(scenario, launcher, watch.clone(), go_on))
+        {
             Some(result) if result.is_ok() || *scenario == self.base || !go_on() => result,
             // A program that does not repeat itself cannot be forked from a record.
             _ => self.run_with(scenario, Arc::clone(&self.launcher), watch, go_on),
@@ -149,8 +172,16 @@ impl Venue for Simulated<'_> {
         self.arguments.parallel.jobs()
     }
 
+    fn keep_compiled_files(&self) -> bool {
+        let has_files = self.launcher.keep_compiled_files();
+        if has_files && self.branches.is_some() {
+            self.later_branches.get_or_init(|| self.launcher.with_branches());
+        }
+        has_files
+    }
+
     fn start_up_time(&self) -> Option<Duration> {
-        self.branches.as_ref()?.time_to_first_connection()
+        self.branches()?.time_to_first_connection()
     }
 
     fn lacks_services(&self) -> bool {
@@ -159,11 +190,12 @@ impl Venue for Simulated<'_> {
 }
 
 /// Starts the command with the reporters for Jest, Mocha and pytest.
-pub(super) fn launcher(stops_at_failure: bool) -> Arc<dyn Launcher> {
+pub(super) fn launcher(scenario: &Scenario, timeouts: Timeouts, stops_at_failure: bool) -> Arc<dyn Launcher> {
     let after_failure = if stops_at_failure { AfterFailure::Stop } else { AfterFailure::Continue };
+    let extra_time = if timeouts == Timeouts::Stretched { extra_time(scenario) } else { Span::ZERO };
     program_inputs::launcher().with_reporters(Reporters {
-        node: reporter_source(after_failure),
-        pytest: PYTEST_REPORTER.to_owned(),
+        node: node_reporter(extra_time, after_failure),
+        pytest: pytest_reporter(extra_time),
     })
 }
 

@@ -3,19 +3,23 @@
 use std::net::Ipv4Addr;
 
 use rcsim_scenario::{NodeOverride, PublishedPort, Scenario};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::exit::CommandError;
 use crate::input::arguments::TestArguments;
-use crate::input::source::ScenarioSource;
 
 /// The port at which the server listens on its own host.
 const OWN_PORT: u16 = 6379;
 
-/// The scenario with the server alone; `None` without the option, or if other arguments ask for a cluster.
-pub(super) fn source_if_alone(arguments: &TestArguments) -> Option<ScenarioSource> {
+/// Whether the server takes the place of the cluster, because no other argument asks for one.
+pub(super) fn is_alone(arguments: &TestArguments) -> bool {
+    arguments.standalone.is_some() && arguments.scenario.is_none() && arguments.program.port.is_none()
+}
+
+/// The `cluster` of a scenario with the server alone.
+pub(super) fn cluster_if_alone(arguments: &TestArguments) -> Option<Value> {
     let port = arguments.standalone?;
-    if arguments.scenario.is_some() || arguments.program.port.is_some() {
+    if !is_alone(arguments) {
         return None;
     }
     // In real time, the gateway opens the port.
@@ -23,21 +27,13 @@ pub(super) fn source_if_alone(arguments: &TestArguments) -> Option<ScenarioSourc
         true => json!([]),
         false => json!([{ "address": "0.0.0.0", "port": port, "to": OWN_PORT }]),
     };
-    let cluster = json!({
+    Some(json!({
         "masters": 1,
         "replicas": 0,
         "formed": false,
         "settings": { "cluster-enabled": "no" },
         "nodes": [{ "name": "n1", "published": published }],
-    });
-    let text = json!({ "name": "no faults", "cluster": cluster, "end": "timeline" }).to_string();
-    Some(ScenarioSource {
-        name: "built in".to_owned(),
-        text,
-        imported: None,
-        defaults: Vec::new(),
-        has_binaries: false,
-    })
+    }))
 }
 
 /// Adds the server beside a scenario's cluster, as a further extra node.

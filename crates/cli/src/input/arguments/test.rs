@@ -24,15 +24,15 @@ Examples:
 
 pub(super) const EXIT_CODES: &str = "\
 Exit codes: 0 passed; 1 a bug: a wrong result, or it never recovers; 2 invalid arguments, or the command fails
-without faults or sends no request; 4 a bug did not repeat; 5 no certain bug, but something to review, or it only
-gave up, depends on what Redis does not guarantee or is flaky;
+without faults or sends no request; 4 a bug did not repeat; 5 no certain bug, but something to review, a test that ended
+before its fault, a flaky one, or a need for what Redis does not guarantee;
 6 the budget ran out without --fail-on, or a run could not be judged; 130 after Ctrl-C.";
 
 #[derive(Clone, Debug, Args)]
 #[command(mut_arg("words", |it| it.required(true)))]
 pub(crate) struct TestArguments {
     /// A scenario or compose file without faults, or a saved finding to repeat
-    /// [default: three masters with a replica each, node timeout 2s]
+    /// [default: Redis 8, three masters with a replica each, node timeout 15s, or 2s with --real-time]
     pub(crate) scenario: Option<String>,
     #[command(flatten)]
     pub(crate) common: ScenarioArguments,
@@ -58,7 +58,8 @@ pub(crate) struct TestArguments {
     /// Start the command anew for each fault, instead of forking it at the request
     #[arg(long)]
     pub(crate) no_branches: bool,
-    /// Fail only for these findings: bugs, also those for review, or all. An unfinished search can then pass
+    /// Fail only for these findings: bugs, also those for review, or all, even "gave up" and advice. An unfinished
+    /// search can then pass
     #[arg(long, value_name = "OUTCOMES", value_parser = fail_on())]
     pub(crate) fail_on: Option<FailOn>,
     /// A file of accepted findings, which do not fail the search

@@ -16,7 +16,7 @@ use crate::kinds::Call;
 const TIMEOUT_SETTINGS: [(&str, &str); 4] = [
     ("redis-py", "`socket_timeout`"),
     ("ioredis", "`redisOptions.socketTimeout`"),
-    ("node-redis", "`defaults.socket.socketTimeout`"),
+    ("node-redis", "`commandOptions: { timeout: 2000, rejectInFlight: true }`"),
     ("redis-rs", "`response_timeout`"),
 ];
 const HOST_NAME_SETTINGS: [(&str, &str); 1] = [("redis-py", "`dynamic_startup_nodes=False`")];

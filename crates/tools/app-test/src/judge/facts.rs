@@ -7,18 +7,23 @@ use rcsim_report::rounded;
 
 use super::record::Record;
 use super::repeats::Repeats;
-use super::{Control, client_defaults, delays, errors, expiries, key_lives, losses};
+use super::{Control, client_defaults, delays, endings, errors, expiries, key_lives, losses};
 use super::{messages, replicas, resumption, subscriptions};
-use crate::Ending;
 use crate::kinds::Call;
 
 /// Something that is true or false of a run with a fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Fact {
-    /// The command has ended with a wrong exit status.
+    /// The command has ended with a wrong exit status, or would have if it were not left open.
     Failed,
     /// The command was still running when the run ended.
     Hangs,
+    /// Its tests had ended, one of them had failed, and only a connection kept it alive.
+    IsLeftOpen,
+    /// Its runner has ended a test before the fault was over.
+    WasCutShort,
+    /// It has ended with an ordinary error, as of its client's timeout, while a request waited for a node that was down.
+    StoppedWaiting,
     /// Some slots had no master when the run ended.
     ClusterStaysDown,
     /// Its last request was refused by a key whose TTL was still running.
@@ -60,6 +65,8 @@ pub(super) enum Fact {
     OutputIsNoError,
     /// The output shows that the program's own code has tripped over a value.
     OutputIsCrash,
+    /// The output shows that a test has ended at its runner's timeout.
+    OutputIsTimeout,
 
     /// A subscription ended with its connection, and the application had time to renew it but did not.
     SubscriptionIsLost,
@@ -128,8 +135,11 @@ impl<'r, 'a> Facts<'r, 'a> {
     fn look_up(&mut self, fact: Fact) -> Option<Evidence<'a>> {
         let record = self.record;
         match fact {
-            Fact::Failed => matches!(record.run.ending, Ending::Failed(_) | Ending::ReturnedError(_))
-                .then(Evidence::default),
+            Fact::Failed => record.has_failed().then(Evidence::default),
+            Fact::IsLeftOpen => endings::left_open(record),
+            Fact::WasCutShort => endings::cut_short(record),
+            Fact::StoppedWaiting => endings::stopped_waiting(record),
+            Fact::OutputIsTimeout => record.output.timeout(),
             Fact::Hangs => record.run.ending.is_hang().then(|| hang(record)),
             Fact::ClusterStaysDown => record.healthy_ns.is_none().then(|| {
                 Evidence::saying(
@@ -195,9 +205,6 @@ fn hang<'a>(record: &Record<'a>) -> Evidence<'a> {
     let mut sentence = format!("it was still running {waited} after the fault");
     if let Some(request) = summary.applications.iter().flat_map(|it| &it.waiting).next() {
         sentence += &format!(", and waited for {}", request.in_words(&summary.names));
-    }
-    if !record.output.failures.is_empty() {
-        sentence += "; if a failed test has skipped its clean-up, an open connection may keep it alive";
     }
     Evidence::saying(sentence).of_harm("it does not end".to_owned())
 }

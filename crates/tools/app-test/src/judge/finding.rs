@@ -4,6 +4,8 @@ use rcsim_observe::program_failure::{ProgramFailure, TestRunner};
 use rcsim_report::requests::{RunRequests, around_fault};
 use rcsim_report::secrets::outgoing;
 
+use super::attempts::Setback;
+use super::endings::patience;
 use super::errors::{defeats, occasion};
 use super::facts::{Evidence, Facts};
 use super::names::{self, Names};
@@ -17,16 +19,22 @@ const NOTHING_TO_COPE_WITH: &str =
     "no request failed, nothing was lost or expired, and a delay alone does not fail the program";
 
 pub(super) fn failure<'a>(rule: &Rule, record: &Record<'a>, facts: &mut Facts<'_, 'a>) -> Failure {
-    let evidence = Vec::from_iter(rule.facts.iter().filter_map(|fact| facts.evidence(*fact).cloned()));
+    let mut evidence = Vec::from_iter(rule.facts.iter().filter_map(|fact| facts.evidence(*fact).cloned()));
+    if rule.subject == Subject::Error {
+        evidence.extend(patience(record).map(Evidence::saying));
+    }
     let shown = |text: &str| names::shown(text, &record.secrets);
     let quoted = record.output.quoted();
     let harm = (rule.subject == Subject::Harm).then(|| shown(&evidence[0].harm));
     let occasion = match rule.subject {
         Subject::FailureOn(words) => words.to_owned(),
-        Subject::Error => defeats(record).first().map(|it| occasion(&it.setback, record)).unwrap_or_default(),
+        Subject::Error => {
+            occasion(defeats(record).first().map_or(&Setback::Unanswered, |it| &it.setback), record)
+        }
+        Subject::Timeout => "by a timeout".to_owned(),
         Subject::Harm | Subject::Failure => String::new(),
     };
-    let names = Names::of(rule, &rule.outcome.title(&occasion), harm.as_deref(), record);
+    let names = Names::of(rule, &rule.outcome.title(&occasion), &evidence, record);
     let is_about_checks = matches!(rule.subject, Subject::Failure | Subject::FailureOn(_));
     Failure {
         group: names.group,

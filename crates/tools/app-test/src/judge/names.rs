@@ -2,16 +2,18 @@
 
 use std::path::Path;
 
-use rcsim_observe::program_failure::{FailureKind, ProgramFailure};
+use rcsim_observe::program_failure::{FailureKind, ProgramFailure, TestRunner};
 use rcsim_protocol::key_hash::digest;
 use rcsim_report::escape::in_line;
 use rcsim_report::secrets::{MASK, Secrets};
 
+use super::endings::end_of_tests_ns;
 use super::facts::{Evidence, Fact};
-use super::former_ids::{as_former_id, ids_of_graver_outcomes, short_name};
+use super::former_ids::{as_former_id, former_endings, ids_of_other_outcomes};
 use super::output::Output;
 use super::record::Record;
 use super::rules::{Rule, Subject};
+use crate::kinds::Call;
 use crate::{Observed, pattern};
 
 /// In characters.
@@ -30,27 +32,27 @@ pub(super) struct Names {
 #[derive(Default)]
 struct Endings {
     id: String,
+    subject: String,
     group: String,
-    /// Those of the IDs from before they named a test's file and a hang's request.
-    short: Vec<String>,
 }
 
 impl Names {
     /// `title` is the outcome with its occasion.
-    pub(super) fn of(rule: &Rule, title: &str, harm: Option<&str>, record: &Record<'_>) -> Names {
-        let endings = endings(rule, harm, record).unwrap_or_default();
+    pub(super) fn of(rule: &Rule, title: &str, evidence: &[Evidence<'_>], record: &Record<'_>) -> Names {
+        let endings = endings(rule, evidence, record).unwrap_or_default();
         let with_title = |ending: &String| match ending.is_empty() {
             true => title.to_owned(),
             false => format!("{title}: {ending}"),
         };
-        let mut former_ids = ids_of_graver_outcomes(rule.outcome, record);
-        former_ids.extend(endings.short.iter().map(|ending| as_former_id(&with_title(ending))));
+        let mut former_ids = ids_of_other_outcomes(rule.outcome, &endings.id, record);
+        former_ids
+            .extend(former_endings(rule, record).iter().map(|ending| as_former_id(&with_title(ending))));
         if endings.id.ends_with(MASK) {
             former_ids.push(as_former_id(&with_title(&endings.id)));
         }
         Names {
             id: as_id(&with_title(&endings.id)),
-            subject: as_id(&endings.id),
+            subject: as_id(&endings.subject),
             group: as_id(&with_title(&endings.group)),
             former_ids,
         }
@@ -69,20 +71,16 @@ pub(super) fn cause(rule: &Rule, evidence: &[Evidence<'_>], record: &Record<'_>)
         Subject::Harm if ran_twice => {}
         _ => return None,
     }
-    let call = if ran_twice {
-        let (_, again) = evidence.iter().find_map(|it| it.witness)?;
-        record.attempts.calls.iter().find(|call| std::ptr::eq(call.request, again))?
-    } else {
-        record.hit()?
-    };
-    let fault = record.faults.first()?.column().stored_name();
+    let call = if ran_twice { witness(evidence, record)? } else { record.hit()? };
+    let fault = fault_name(record)?;
     let command = call.masked_kind(&record.secrets)?.command_label();
     Some(format!("{}: {fault}: {}: {command}", rule.name, call.sender.name))
 }
 
-/// Each failure of a run that has ended, in words that do not depend on its values.
+/// Each failure of a run whose tests have ended, in words that do not depend on its values.
 pub(crate) fn failed_checks(run: &Observed) -> Vec<String> {
-    if run.ending.is_hang() {
+    let output = Output::of(run);
+    if run.ending.is_hang() && end_of_tests_ns(run, &output).is_none() {
         return Vec::new();
     }
     let secrets = Secrets::of(&run.summary);
@@ -97,11 +95,20 @@ pub(crate) fn failed_checks(run: &Observed) -> Vec<String> {
             failure_name(failure, full_test_name(failure, &secrets), &secrets)
         ))
     };
-    Output::of(run).failures.iter().map(check).collect()
+    output.failures.iter().map(check).collect()
 }
 
-/// The file, the suites and the name of its test, if it has one.
+/// The file, the suites and the name of its test, if it has one. Each case of a parametrised test has its own.
 pub(super) fn full_test_name(failure: &ProgramFailure, secrets: &Secrets) -> Option<String> {
+    let heading = failure.test.as_deref()?;
+    let parameters = match heading.find('[') {
+        Some(at) if failure.address.runner == TestRunner::Pytest => shown(&heading[at..], secrets),
+        _ => String::new(),
+    };
+    Some(test_name_without_parameters(failure, secrets)? + &parameters)
+}
+
+pub(super) fn test_name_without_parameters(failure: &ProgramFailure, secrets: &Secrets) -> Option<String> {
     failure.test.as_ref()?;
     let file = failure.address.file.as_deref().map(in_project);
     let parts = Vec::from_iter(file.into_iter().chain([failure.address.name.as_str()]));
@@ -114,43 +121,52 @@ pub(super) fn shown(text: &str, secrets: &Secrets) -> String {
 }
 
 /// `None` if the outcome and its occasion are the whole ID.
-fn endings(rule: &Rule, harm: Option<&str>, record: &Record<'_>) -> Option<Endings> {
-    if rule.subject == Subject::Error {
+fn endings(rule: &Rule, evidence: &[Evidence<'_>], record: &Record<'_>) -> Option<Endings> {
+    if matches!(rule.subject, Subject::Error | Subject::Timeout) {
         return None;
     }
-    // A hang looks the same whatever has caused it, and names no test. So its fault and request tell it from others.
     if rule.facts.contains(&Fact::Hangs) {
-        let fault = record.faults.first()?.column().stored_name().to_owned();
-        let id = record.hit().map_or(fault.clone(), |hit| format!("{fault} ({})", record.label(hit)));
-        return Some(Endings { id, group: fault.clone(), short: vec![fault] });
+        let id = hang_name(record)?;
+        return Some(Endings { subject: id.clone(), id, group: fault_name(record)?.to_owned() });
     }
-    if let Some(harm) = harm {
-        return Some(Endings { id: harm.to_owned(), group: harm.to_owned(), short: Vec::new() });
+    if rule.subject == Subject::Harm {
+        let harm = shown(&evidence[0].harm, &record.secrets);
+        return Some(Endings { id: harm.clone(), subject: harm.clone(), group: harm });
     }
     let failure = record.output.quoted()?;
     let test = full_test_name(failure, &record.secrets);
-    let id = failure_name(failure, test.clone(), &record.secrets);
+    let name = failure_name(failure, test.clone(), &record.secrets);
+    // A message such as "1 test failed" fits any bug, so without a test the request tells this one from others.
+    let id = match witness(evidence, record).or(record.hit()) {
+        Some(call) if test.is_none() => format!("{name} ({})", record.label(call)),
+        _ => name.clone(),
+    };
     // After an error, whichever check of a test comes next fails, and all those failures have one cause.
     let is_whole_test = rule.facts.contains(&Fact::RequestFailed) && test.is_some();
     let place = if is_whole_test { Some("") } else { failure.place.as_deref().map(in_project) };
-    let group = place.map_or_else(|| id.clone(), |place| format!("{}: {place}", test.unwrap_or_default()));
-    let mut short = vec![short_name(failure, record)];
-    // Without the runner's report, as in real time, the failure is named after its printed text.
-    if let Some(printed) = record.output.quoted_as_printed() {
-        short.push(short_name(printed, record));
-        short.push(failure_name(printed, full_test_name(printed, &record.secrets), &record.secrets));
-    }
-    Some(Endings { id, group: record.secrets.masked(&group), short })
+    let group = place.map_or(name.clone(), |place| format!("{}: {place}", test.unwrap_or_default()));
+    Some(Endings { id, subject: name, group: record.secrets.masked(&group) })
 }
 
-pub(super) fn failure_name(failure: &ProgramFailure, test: Option<String>, secrets: &Secrets) -> String {
-    let mut parts = Vec::from_iter(test);
-    parts.push(message_pattern(&failure.line, secrets));
-    // A line number does not survive an edit, so only a failure without a message has it.
-    if failure.exception() == Some(&failure.line) {
-        parts.extend(failure.place.as_ref().and_then(|it| it.rsplit('/').next()).map(str::to_owned));
-    }
-    parts.join(": ")
+/// A hang looks the same whatever has caused it, and names no test. So its fault and request tell it from others.
+pub(super) fn hang_name(record: &Record<'_>) -> Option<String> {
+    let fault = fault_name(record)?;
+    Some(record.hit().map_or(fault.to_owned(), |hit| format!("{fault} ({})", record.label(hit))))
+}
+
+pub(super) fn fault_name(record: &Record<'_>) -> Option<&'static str> {
+    Some(record.faults.first()?.column().stored_name())
+}
+
+/// The first call that the evidence is about.
+fn witness<'r, 'a>(evidence: &[Evidence<'_>], record: &'r Record<'a>) -> Option<&'r Call<'a>> {
+    let (_, request) = evidence.iter().find_map(|it| it.witness)?;
+    record.attempts.calls.iter().find(|call| std::ptr::eq(call.request, request))
+}
+
+/// It has no line number, which would not survive an edit.
+fn failure_name(failure: &ProgramFailure, test: Option<String>, secrets: &Secrets) -> String {
+    Vec::from_iter(test.into_iter().chain([message_pattern(&failure.line, secrets)])).join(": ")
 }
 
 pub(super) fn message_pattern(message: &str, secrets: &Secrets) -> String {

@@ -1,4 +1,4 @@
-//! Reads what the program has printed. No other part of the judge does, and nothing here can make or excuse a bug.
+//! Reads what the program has printed. No other part of the judge does, and nothing here can make a bug.
 
 use std::borrow::Cow;
 
@@ -15,6 +15,22 @@ use crate::{Ending, Observed};
 
 /// A clean-up sends these, so they do not show that a test has carried on.
 const CLEAN_UP: [&str; 4] = ["DEL", "UNLINK", "SCAN", "KEYS"];
+
+/// What Jest, Mocha, Vitest, `node --test`, AVA, Jasmine, pytest-timeout and Go print when they end a test.
+const RUNNER_TIMEOUTS: [&str; 12] = [
+    "Exceeded timeout of ",
+    "ms exceeded. For async tests",
+    "Test timed out in ",
+    "Hook timed out in ",
+    "test timed out after ",
+    "Timed out while running tests",
+    "Test timeout exceeded",
+    "Timeout - Async function did not complete",
+    "from pytest-timeout",
+    "Failed: Timeout >",
+    "testTimeoutFailure",
+    "TestTimedOutException",
+];
 
 /// The failures in the output of a run that has not passed.
 pub(super) struct Output<'a> {
@@ -118,6 +134,32 @@ impl<'a> Output<'a> {
         Some(Evidence::saying("the program then crashed on a value that it did not expect".to_owned()))
     }
 
+    pub(super) fn timeout(&self) -> Option<Evidence<'a>> {
+        let sentence = "that error did not end the test, which waited until its runner's timeout";
+        self.has_timeout().then(|| Evidence::saying(sentence.to_owned()))
+    }
+
+    /// Whether a runner has ended a test, and no assertion or crash has.
+    pub(super) fn has_only_timeouts(&self) -> bool {
+        self.has_timeout()
+            && self.of_kind(FailureKind::Assertion).or(self.of_kind(FailureKind::Crash)).is_none()
+    }
+
+    /// Whether the output shows neither a failed test nor an exception.
+    pub(super) fn is_not_understood(&self) -> bool {
+        matches!(self.run.ending, Ending::Failed(_))
+            && self.failures.iter().all(|it| it.test.is_none() && it.kind() == FailureKind::Unknown)
+    }
+
+    /// Whether the first failure is a timeout. A later one, as of a teardown, may only follow from the first.
+    fn has_timeout(&self) -> bool {
+        let text = match self.failures.first() {
+            Some(first) if first.test.is_some() => &first.line,
+            _ => self.run.ending.output().unwrap_or_default(),
+        };
+        RUNNER_TIMEOUTS.iter().any(|words| text.contains(words))
+    }
+
     /// What the application has done between a request that failed for good and the failure of its test.
     pub(super) fn work_after_error(&self, record: &Record<'a>) -> Option<Evidence<'a>> {
         let defeats = defeats(record);
@@ -163,7 +205,7 @@ impl<'a> Output<'a> {
     }
 
     /// When the first failure occurred, in ns; `None` if the output does not show that.
-    fn time_of_failure_ns(&self) -> Option<u64> {
+    pub(super) fn time_of_failure_ns(&self) -> Option<u64> {
         if let Some(first_ns) = self.reported_ns.first() {
             return Some(*first_ns);
         }

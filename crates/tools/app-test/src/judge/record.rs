@@ -8,11 +8,12 @@ use rcsim_scenario::{Action, ActionKind, Entry, Plan, RequestMoment, Scenario};
 
 use super::Baseline;
 use super::attempts::{Attempts, Setback};
+use super::endings::end_of_tests_ns;
 use super::output::Output;
 use crate::fault::{Fault, next_id};
 use crate::kinds::Call;
 use crate::plan::outage;
-use crate::{Backend, Observed, Search};
+use crate::{Backend, Ending, Observed, Search};
 
 /// The time that an application gets to recover after the cluster has, in ns. It exceeds the usual back-offs.
 pub(super) const RECOVERY_NS: u64 = 10_000_000_000;
@@ -25,6 +26,8 @@ pub(super) struct Record<'a> {
     pub(super) attempts: Attempts<'a>,
     /// From when on all slots were served and no fault was active, in ns; `None` if the run has ended before that.
     pub(super) healthy_ns: Option<u64>,
+    /// When the tests have ended, in ns, if only an open connection has kept the command alive since.
+    pub(super) end_of_tests_ns: Option<u64>,
     pub(super) secrets: Secrets,
     search: &'a Search,
     /// The index of the first call that has triggered a fault, unless the record has dropped it.
@@ -48,9 +51,11 @@ impl<'a> Record<'a> {
             None => started.iter().map(|(ns, _)| *ns).min()?,
         };
         let faults = Vec::from_iter(started.into_iter().map(|(_, fault)| fault));
+        let output = Output::of(run);
         Some(Record {
             run,
-            output: Output::of(run),
+            end_of_tests_ns: end_of_tests_ns(run, &output),
+            output,
             healthy_ns: healthy_ns(run, &plan, &faults),
             faults,
             attempts,
@@ -67,6 +72,17 @@ impl<'a> Record<'a> {
 
     pub(super) fn has(&self, fault: Fault) -> bool {
         self.faults.contains(&fault)
+    }
+
+    /// Whether the command has ended with a wrong exit status, or is only left open after a failed test.
+    pub(super) fn has_failed(&self) -> bool {
+        matches!(self.run.ending, Ending::Failed(_) | Ending::ReturnedError(_))
+            || self.end_of_tests_ns.is_some()
+    }
+
+    /// The length of the longest outage that a search causes in this cluster, in ns.
+    pub(super) fn longest_outage_ns(&self) -> u64 {
+        outage(&self.run.scenario).as_nanos()
     }
 
     pub(super) fn is_node_down(&self) -> bool {
@@ -105,11 +121,15 @@ impl<'a> Record<'a> {
         failed
     }
 
-    /// When the application has ended, or else the run, in ns.
+    /// When the application or its tests have ended, or else the run, in ns.
     pub(super) fn end_ns(&self, application: &Application) -> u64 {
         let summary = &self.run.summary;
         let program = summary.programs.iter().rfind(|it| it.terminal == application.name);
-        program.and_then(|it| it.ended).map_or(summary.sim_ns, |end| end.at_ns)
+        program
+            .and_then(|it| it.ended)
+            .map(|end| end.at_ns)
+            .or(self.end_of_tests_ns)
+            .unwrap_or(summary.sim_ns)
     }
 
     /// How long an application has kept a connection after this time, while the cluster was healthy, in ns. One that has

@@ -13,7 +13,7 @@ use crate::{
     Abilities, Accepted, Backend, Ending, InjectionResult, Observed, Outcome, Outline, Report, Results,
     Search,
 };
-use cases::{CHECK, ERROR};
+use cases::{CHECK, ERROR, TIMEOUT};
 use records::{HANGS, PASSES, observed};
 
 /// A run with a fault, and the rule that has to decide it.
@@ -174,9 +174,35 @@ fn a_line_of_the_earlier_version_accepts_its_finding_unless_that_is_graver_now()
         ("depends on timing*", case_of("lost-write"), false),
         ("depends on a write*", Case { output: HANGS, ..case_of("lost-write") }, false),
         ("review*", case_of("went-on"), true),
+        ("review: the client keeps waiting for a silent host", case_of("silent-host"), true),
+        ("review: the client*", case_of("old-addresses"), true),
+        ("depends on timing: Error: Test timed out in #.", case_of("cut-short"), true),
+        ("depends*", case_of("cut-short"), true),
+        ("depends on timing: ConnectionError: no", case_of("stopped-waiting"), true),
+        ("gave up*", case_of("hidden-error"), false),
     ] {
         assert_eq!(accepts(line, case), is_accepted, "{line}: {case:?}");
     }
+}
+
+#[test]
+fn an_id_names_the_request_if_no_test_is_known_and_never_a_line() {
+    let failure = |line: u32| {
+        let output =
+            format!("Traceback (most recent call last):\n  File \"a.py\", line {line}, in f\nAssertionError");
+        failure_in("nothing-to-cope", &output).failure().unwrap().clone()
+    };
+    assert_eq!([failure(9).id, failure(10).id], ["wrong result: AssertionError (SET a)"; 2]);
+    let accepts = |line: &str, number| Accepted::parse(line).unwrap().covers(&failure(number));
+    assert!(accepts("wrong result: AssertionError: a.py:9", 9));
+    assert!(!accepts("wrong result: AssertionError (SET b)", 9));
+}
+
+#[test]
+fn a_program_that_gives_up_is_told_how_long_it_waited_and_how_long_the_outage_was() {
+    let case = Case { fault: Freeze, record: "GET a = given-up hit ~499", ..case_of("gave-up") };
+    let evidence = case.result().failure().unwrap().evidence.clone().unwrap();
+    assert!(evidence.ends_with("the program waited 500ms, and the outage lasted 1s"), "{evidence}");
 }
 
 #[test]
@@ -201,6 +227,7 @@ fn output() -> impl Strategy<Value = String> {
     let known = prop::sample::select(vec![
         CHECK,
         ERROR,
+        TIMEOUT,
         "TypeError: x is undefined",
         "TimeoutError: timed out",
         "Error: connect ECONNREFUSED 127.0.0.1:6390",
@@ -231,10 +258,13 @@ proptest! {
     #![proptest_config(Config { cases: 12, rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..Config::default() })]
 
     #[test]
-    fn no_text_changes_an_exit_code(text in output(), control_text in output()) {
+    fn no_text_makes_a_bug_and_only_a_failed_test_before_a_hang_excuses_one(text in output(), control_text in output()) {
         let exit = |result: InjectionResult| result.failure().map(|it| it.outcome.is_bug());
         for case in cases::all() {
             let run = printing(case.run(), &text);
+            if run.ending.is_hang() && super::endings::end_of_tests_ns(&run, &super::output::Output::of(&run)).is_some() {
+                continue;
+            }
             let control = printing(case.control_run(), &control_text);
             prop_assert_eq!(exit(case.judge(&run, &control, Backend::Model)), exit(case.result()), "{:?}", case);
         }

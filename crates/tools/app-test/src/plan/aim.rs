@@ -11,7 +11,7 @@ use rcsim_scenario::Span;
 use super::limits::{LONGEST_PAUSE, Limits, is_on_replica};
 use super::{AimedFault, has_replica, masters, outage, settings_of};
 use crate::fault::{Dose, Fault};
-use crate::kinds::{Call, Kind};
+use crate::kinds::{Call, Variant};
 
 /// How long a replica loads its snapshot, in µs.
 const LOADING_US: u64 = 2_000_000;
@@ -35,18 +35,18 @@ impl<'a> Surroundings<'a> {
     pub(super) fn new(
         limits: &'a Limits<'a>,
         application: &Application,
-        kinds: &'a [(Kind, Vec<Call<'a>>)],
+        kinds: &'a [Variant<'a>],
     ) -> Surroundings<'a> {
         let mut surroundings = Surroundings {
             limits,
             outage: outage(limits.base),
             can_kill: limits.abilities.killable.contains(&application.name),
-            first_request: kinds.first().map(|(_, calls)| calls[0].request.number),
+            first_request: kinds.first().map(|it| it.calls[0].request.number),
             ttls: Vec::new(),
             ends_of_keys: BTreeMap::new(),
         };
         if limits.can_pause() {
-            kinds.iter().flat_map(|(_, calls)| calls).for_each(|call| surroundings.add_ttls(call));
+            kinds.iter().flat_map(|it| &it.calls).for_each(|call| surroundings.add_ttls(call));
             surroundings.ttls.shared_sort();
         }
         surroundings

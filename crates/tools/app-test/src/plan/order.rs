@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rcsim_protocol::SharedSort;
 
-use super::{AimedFault, Search};
+use super::{AimedFault, Search, SentKind};
 use crate::fault::Fault;
 
 /// The *main commands* are this many of those that are used most.
@@ -107,9 +107,10 @@ impl Search {
         singles
     }
 
-    /// For each kind, the rank of its command or script by the number of requests.
+    /// For each kind, the rank of its command, or of its use of a script, by the number of requests.
     fn ranks(&self) -> Vec<usize> {
-        let commands = Vec::from_iter(self.kinds.iter().map(|it| (it.application, it.kind.command_label())));
+        let command = |it: &SentKind| (it.application, it.kind.command_label(), it.first_call.unwrap_or(1));
+        let commands = Vec::from_iter(self.kinds.iter().map(command));
         let mut requests = BTreeMap::new();
         for (command, kind) in commands.iter().zip(&self.kinds) {
             *requests.entry(command).or_insert(0) += kind.requests;

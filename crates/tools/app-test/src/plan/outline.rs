@@ -12,6 +12,8 @@ const EARLY_ENDS_OF_0_5: &str = "(--whole-runs tries it)";
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Outline {
     pub(crate) requests: u64,
+    /// The lines that name the cluster and the timeouts. Earlier versions have not stored them.
+    pub(crate) conditions: Vec<String>,
     /// The label of each.
     pub(crate) kinds: Vec<String>,
     /// The faults of each, with the indexes of their kinds.
@@ -59,6 +61,7 @@ impl Outline {
         };
         json!({
             "requests": self.requests,
+            "conditions": self.conditions,
             "kinds": self.kinds,
             "injections": Value::from_iter(self.injections.iter().map(faults)),
             "not_tried": self.not_tried,
@@ -83,6 +86,7 @@ impl Outline {
         Some(Outline {
             has_early_ends: json["has_early_ends"].as_bool().unwrap_or_else(had_early_ends),
             requests: json["requests"].as_u64()?,
+            conditions: texts(&json["conditions"]).unwrap_or_default(),
             kinds,
             injections,
             not_tried,

@@ -72,7 +72,8 @@ pub(crate) fn of<'a>(
     let mut findings =
         Vec::from_iter(joined.iter().map(|((_, is_accepted), runs)| finding(runs, *is_accepted, outline)));
     findings.shared_sort_by_key(|it| {
-        (it.is_accepted, it.failure.repeats == Some(false), it.failure.outcome, it.index)
+        let outcome = it.failure.outcome;
+        (it.is_accepted, it.failure.repeats == Some(false), outcome.is_harmless(), outcome, it.index)
     });
     make_file_names_unique(&mut findings);
     findings

@@ -49,6 +49,7 @@ impl Report<'_> {
             "runs_made": self.results.len(),
             "warnings": self.warnings(),
             "requests": self.outline.requests,
+            "conditions": self.outline.conditions,
             "kinds": self.outline.kinds,
             "findings": Value::from_iter(self.findings.iter().map(finding)),
             "runs": Value::from_iter(self.outline.injections.iter().enumerate().map(run)),
@@ -82,7 +83,9 @@ impl Report<'_> {
 
     fn check_of_search(&self) -> Check {
         let (verdict, message) = self.verdict();
-        let details = [vec![self.head()], self.notes(Layout::FULL), self.warnings()].concat().join("\n");
+        let conditions = self.outline.conditions.clone();
+        let details =
+            [conditions, vec![self.head()], self.notes(Layout::FULL), self.warnings()].concat().join("\n");
         let mut check = Check {
             name: "a fault at each kind of request".to_owned(),
             output: Some(format!("{details}\n{}", self.verdict_line())),

@@ -64,7 +64,7 @@ impl Report<'_> {
         format!(
             "<section><h2 class=\"{class}\">{}</h2><p class=\"note\">{}</p></section>\n",
             text(&self.verdict_line()),
-            text(&self.head())
+            text(&[&self.outline.conditions[..], &[self.head()]].concat().join("; "))
         )
     }
 

@@ -122,6 +122,32 @@ fn fail_on_decides_which_findings_count_whether_or_not_the_search_has_finished()
 }
 
 #[test]
+fn giving_up_and_advice_pass_by_default_but_a_test_that_was_cut_short_does_not() {
+    for (rule, output, exit, words) in [
+        ("gave-up", "ConnectionError: closed", 0, "it gave up in 1 of 2 runs"),
+        ("silent-host", "", 0, "there is advice"),
+        (
+            "cut-short",
+            "Error: Test timed out in 5000ms.",
+            5,
+            "a test ended before the fault did in 1 of 2 runs",
+        ),
+    ] {
+        with_report(&[InjectionResult::Passed, failure_in(rule, output)], "", true, |report| {
+            let (verdict, reason) = report.verdict();
+            assert!(verdict.exit_code() == exit && reason.contains(words), "{rule}: {reason}");
+            assert_eq!(Report { fail_on: Some(FailOn::Any), ..report }.verdict().0.exit_code(), 5, "{rule}");
+        });
+    }
+}
+
+#[test]
+fn an_unfinished_search_names_the_kinds_that_it_has_not_tried() {
+    let report = with_report(&[InjectionResult::Passed], "", false, text);
+    assert!(report.contains("no fault so far at: SET 1; SET 2; SET 3; and 196 more"), "{report}");
+}
+
+#[test]
 fn an_unfinished_search_passes_only_with_fail_on_and_a_run_and_says_how_far_it_came() {
     let verdict = |results: &[InjectionResult], fail_on| {
         let (verdict, reason) =

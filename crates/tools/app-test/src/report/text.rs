@@ -67,7 +67,8 @@ impl Report<'_> {
     fn text_in(&self, layout: Layout, is_whole: bool, paint: &dyn Paint) -> String {
         let mut parts = Vec::new();
         if is_whole && !self.outline.is_repeat {
-            parts.extend([vec![self.head()], self.table_lines(layout)]);
+            let conditions = self.outline.conditions.iter().map(|line| in_line(line).into_owned());
+            parts.extend([conditions.chain([self.head()]).collect(), self.table_lines(layout)]);
         }
         let is_shown = |it: &&Finding<'_>| {
             let decides = self.counts(it) && (self.fail_on.is_some() || it.failure.outcome.is_bug());
@@ -218,6 +219,7 @@ impl Report<'_> {
                 ));
             }
         }
+        notes.extend(self.note_on_untried_kinds(layout));
         let unmet = self.results.values().filter(|it| **it == InjectionResult::NotMet).count();
         if unmet > 0 {
             notes.push(format!(
@@ -235,11 +237,27 @@ impl Report<'_> {
         notes
     }
 
+    /// The kinds of request at which an unfinished search has made no run.
+    fn note_on_untried_kinds(&self, layout: Layout) -> Option<String> {
+        if self.results.is_empty() || self.results.len() >= self.due {
+            return None;
+        }
+        let made = self.results.keys().flat_map(|index| &self.outline.injections[*index]);
+        let tried = BTreeSet::from_iter(made.map(|(_, kind)| *kind));
+        let untried = self.outline.kinds.iter().enumerate().filter(|(kind, _)| !tried.contains(kind));
+        let mut labels = Vec::from_iter(untried.map(|(_, label)| label.clone()));
+        if labels.len() > layout.items {
+            let rest = labels.split_off(layout.items);
+            labels.push(format!("and {} more, which -v shows", rest.len()));
+        }
+        (!labels.is_empty()).then(|| format!("no fault so far at: {}", labels.join("; ")))
+    }
+
     fn table_lines(&self, layout: Layout) -> Vec<String> {
         let (columns, mut rows) = self.table();
         let left_out = rows.len().saturating_sub(layout.rows);
         if left_out > 0 {
-            rows.shared_sort_by_key(|(_, cells)| cells.iter().min().copied());
+            rows.shared_sort_by_key(|(_, cells)| cells.iter().map(|cell| cell.rank()).min());
             rows.truncate(layout.rows);
         }
         let heading = |line| {

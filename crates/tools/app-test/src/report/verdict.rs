@@ -48,6 +48,7 @@ impl Report<'_> {
             Some(fail_on) => self.chosen_verdict(fail_on),
             None => self.verdict_of_finished_runs(),
         };
+        let reason = if verdict == Verdict::Violated { reason } else { reason + &self.remarks() };
         match self.due.saturating_sub(self.results.len()) {
             0 => (verdict, reason),
             _ if self.fail_on.is_some() => (verdict, format!("{reason}; {}", self.extent())),
@@ -57,16 +58,36 @@ impl Report<'_> {
 
     /// Whether a finding keeps the search from passing.
     pub(super) fn counts(&self, finding: &Finding<'_>) -> bool {
-        !finding.is_accepted && self.fail_on.is_none_or(|it| it.includes(finding.failure.outcome))
+        let outcome = finding.failure.outcome;
+        !finding.is_accepted && self.fail_on.map_or(!outcome.is_harmless(), |it| it.includes(outcome))
+    }
+
+    /// What a reader must know even of a search that passes, each after a semicolon.
+    fn remarks(&self) -> String {
+        let runs = |outcome| self.failures().iter().filter(|it| it.outcome == outcome).count();
+        let share = |count: usize| format!("{count} of {}", counted(self.results.len(), "run"));
+        let mut remarks = String::new();
+        if let count @ 1.. = runs(Outcome::CutShort) {
+            remarks += &format!("; a test ended before the fault did in {}", share(count));
+        }
+        if let count @ 1.. = runs(Outcome::GaveUp) {
+            remarks += &format!("; it gave up in {}", share(count));
+        }
+        if self.new_findings().any(|it| it.failure.outcome == Outcome::Advice) {
+            remarks += "; there is advice on its client's settings";
+        }
+        remarks
     }
 
     fn chosen_verdict(&self, fail_on: FailOn) -> (Verdict, String) {
         let option = format!("--fail-on {}", fail_on.word());
         let counting = self.findings.iter().filter(|it| self.counts(it)).count();
-        // A run that a flaky test has ended may not have reached the checks of its fault.
+        // A run that a flaky test or a timeout has ended may not have reached the checks of its fault.
         let is_evidence = |result: &InjectionResult| {
             *result == InjectionResult::Passed
-                || result.failure().is_some_and(|it| it.outcome != Outcome::Flaky)
+                || result
+                    .failure()
+                    .is_some_and(|it| !matches!(it.outcome, Outcome::Flaky | Outcome::CutShort))
         };
         if self.new_findings().any(|it| it.failure.outcome.is_bug()) {
             self.verdict_of_finished_runs()
@@ -124,16 +145,17 @@ impl Report<'_> {
             (Verdict::Vacuous, format!("no certain bug, but {to_review}"))
         } else if flaky > 0 {
             (Verdict::Vacuous, format!("no bug and nothing to review, but {}", counted(flaky, "flaky check")))
-        } else if self.new_findings().next().is_some() {
-            let reason =
-                "no bug and nothing to review; it fails only where it needs what Redis does not guarantee";
+        } else if count(&|it| it.outcome == Outcome::CutShort) > 0 {
+            (Verdict::Vacuous, "no bug so far, but its recovery was not tested".to_owned())
+        } else if count(&|it| it.outcome == Outcome::Depends) > 0 {
+            let reason = "no bug and nothing to review, but it needs what Redis does not guarantee";
             (Verdict::Vacuous, reason.to_owned())
         } else {
-            self.verdict_without_new_findings()
+            self.verdict_without_counting_findings()
         }
     }
 
-    fn verdict_without_new_findings(&self) -> (Verdict, String) {
+    fn verdict_without_counting_findings(&self) -> (Verdict, String) {
         let met = self.results.values().filter(|it| **it != InjectionResult::NotMet).count();
         let (_, rows) = self.table();
         let untested = rows.iter().filter(|(_, cells)| cells.iter().min() == Some(&Cell::NotMet)).count();
@@ -141,6 +163,8 @@ impl Report<'_> {
             (Verdict::Vacuous, "the application met none of the faults".to_owned())
         } else if untested > 0 {
             (Verdict::Vacuous, format!("no fault reached {} of request", counted(untested, "kind")))
+        } else if self.new_findings().next().is_some() {
+            (Verdict::Passed, "no bug and nothing to review".to_owned())
         } else if !self.findings.is_empty() {
             (Verdict::Passed, format!("nothing but {}", counted(self.findings.len(), "accepted finding")))
         } else if self.outline.is_repeat {

@@ -1,5 +1,5 @@
-// rcsim loads this into Jest and Mocha inside the simulation. It changes no setting and prints nothing: it writes one line
-// of JSON for each event to a device that only rcsim reads. `report.rs` describes the events.
+// rcsim loads this into Jest and Mocha inside the simulation. It stretches their timeouts, and writes one line of JSON
+// for each event to a device that only rcsim reads. It prints nothing. `report.rs` describes the events.
 "use strict";
 
 const EventEmitter = require("node:events");
@@ -19,25 +19,55 @@ const LONGEST_TEXT = 3000;
 /** How long a stopped runner may take to exit by itself, and how long if its teardown is still at work. */
 const GRACE_MS = 1000;
 const TEARDOWN_GRACE_MS = 30000;
+/** Node.js fires a longer timer at once. */
+const LONGEST_TIMER_MS = 2 ** 31 - 1;
 
 /**
  * @typedef {{ file: string | undefined, names: string[] }} Address
+ * @typedef {{ stopsAtFailure: boolean, extraMs: number }} Settings
  */
 
 /** Writes the events of one runner, and ends it after a failed test. */
 class Report {
   /**
    * @param {"jest" | "mocha"} runner
-   * @param {boolean} stopsAtFailure
+   * @param {Settings} settings
    */
-  constructor(runner, stopsAtFailure) {
+  constructor(runner, { stopsAtFailure, extraMs }) {
     this.device = openSync(DEVICE, "w");
     this.stopsAtFailure = stopsAtFailure;
+    this.extraMs = extraMs;
     this.hasFailed = false;
     this.isStopped = false;
     this.hasTeardownTimedOut = false;
     process.env[OUTER_RUNNER] = runner;
-    this.write({ event: "started", runner });
+    this.write({ event: "started", runner, stretches: extraMs > 0 });
+  }
+
+  /**
+   * A timeout that lets a test outlive an outage. 0 stands for none.
+   *
+   * @param {number} ms
+   */
+  stretched(ms) {
+    return ms > 0 ? Math.min(ms + this.extraMs, LONGEST_TIMER_MS) : ms;
+  }
+
+  /**
+   * The outage is over once a stretched timeout has passed. Many more of them would look like a hang.
+   *
+   * @param {boolean} isTeardown
+   */
+  noteTimeout(isTeardown) {
+    this.extraMs = 0;
+    this.hasTeardownTimedOut ||= isTeardown;
+  }
+
+  /** A runner that does not exit after this is kept alive only by what a failed test has left open. */
+  end() {
+    if (this.hasFailed && !this.hasTeardownTimedOut) {
+      this.write({ event: "ended" });
+    }
   }
 
   /** @param {object} event */
@@ -157,6 +187,8 @@ class JestFile {
     this.ended = undefined;
     /** @type {Map<object, number>} How many errors of each test, and of the file, have been reported. */
     this.reported = new Map();
+    /** @type {Map<object, number | undefined>} The timeout that each test and hook has asked for. */
+    this.ownTimeouts = new Map();
   }
 
   /**
@@ -166,8 +198,10 @@ class JestFile {
   handle(event, state) {
     if (event.name === "add_test" && event.concurrent) {
       this.report.write({ event: "concurrent" });
-    } else if (event.name === "hook_failure" && event.hook.type.startsWith("after")) {
-      this.report.hasTeardownTimedOut ||= typeof event.error === "string" && event.error.startsWith("Exceeded timeout");
+    } else if (event.name === "hook_start" || event.name === "test_fn_start") {
+      this.stretch(event.hook ?? event.test, state);
+    } else if (typeof event.error === "string" && event.error.startsWith("Exceeded timeout")) {
+      this.report.noteTimeout(Boolean(event.hook?.type.startsWith("after")));
     } else if (event.name === "test_done") {
       this.ended = event.test;
       this.tests.push(event.test);
@@ -186,6 +220,17 @@ class JestFile {
         (event.test ?? event.describeBlock).mode = "skip";
       }
     }
+  }
+
+  /**
+   * @param {any} runnable A test or a hook, which may run several times.
+   * @param {any} state
+   */
+  stretch(runnable, state) {
+    if (!this.ownTimeouts.has(runnable)) {
+      this.ownTimeouts.set(runnable, runnable.timeout);
+    }
+    runnable.timeout = this.report.stretched(Number(this.ownTimeouts.get(runnable) || state.testTimeout));
   }
 
   /**
@@ -258,6 +303,7 @@ function followingJest(runFile, findReport) {
     const result = await runFile(...parts);
     report.hasFailed ||= result.numFailingTests > 0 || Boolean(result.testExecError);
     file.passEnded();
+    report.end();
     if (report.isStopped) {
       report.exitSoon();
     }
@@ -268,12 +314,12 @@ function followingJest(runFile, findReport) {
 /**
  * A reporter would have to replace the list in the user's configuration, and would hear of no hook.
  *
- * @param {boolean} stopsAtFailure
+ * @param {Settings} settings
  */
-function awaitJest(stopsAtFailure) {
+function awaitJest(settings) {
   /** @type {Report | undefined} */
   let report;
-  const findReport = () => (report ??= new Report("jest", stopsAtFailure));
+  const findReport = () => (report ??= new Report("jest", settings));
   const load = Module.prototype.require;
   Module.prototype.require = function (/** @type {string} */ name) {
     const loaded = load.call(this, name);
@@ -298,6 +344,23 @@ function addressInMocha(runnable) {
 }
 
 /**
+ * A test can set its timeout while it runs, so Mocha gets the longer one whenever it asks.
+ *
+ * @param {any} runnable A test or a hook. Both have their timeout from the same base class.
+ * @param {Report} report
+ */
+function stretchInMocha(runnable, report) {
+  let base = Object.getPrototypeOf(runnable);
+  while (!Object.hasOwn(base, "timeout")) {
+    base = Object.getPrototypeOf(base);
+  }
+  const own = base.timeout;
+  base.timeout = function (/** @type {any[]} */ ...parts) {
+    return parts.length > 0 ? own.apply(this, parts) : report.stretched(own.call(this));
+  };
+}
+
+/**
  * @param {any} runner
  * @param {Report} report
  */
@@ -311,6 +374,15 @@ function followMocha(runner, report) {
     }
     ended = undefined;
   };
+  let isStretched = false;
+  for (const start of ["hook", "test"]) {
+    runner.on(start, (/** @type {any} */ runnable) => {
+      if (!isStretched) {
+        isStretched = true;
+        stretchInMocha(runnable, report);
+      }
+    });
+  }
   runner.on("suite", passEnded);
   runner.on("test", (/** @type {any} */ test) => {
     passEnded();
@@ -321,8 +393,8 @@ function followMocha(runner, report) {
   // Mocha's own reporters turn the compared values into texts.
   runner.prependListener("fail", (/** @type {any} */ runnable, /** @type {any} */ error) => {
     const isHook = runnable.type === "hook";
-    if (isHook && runnable.title.startsWith('"after')) {
-      report.hasTeardownTimedOut ||= /^timeout of \d+ms exceeded/i.test(error?.message);
+    if (/^timeout of \d+ms exceeded/i.test(error?.message)) {
+      report.noteTimeout(isHook && runnable.title.startsWith('"after'));
     }
     // An `after` hook may fail only because tests were skipped.
     if (!(report.isStopped && isHook && runnable.title.startsWith('"after all"'))) {
@@ -332,6 +404,7 @@ function followMocha(runner, report) {
       runner.abort();
     }
   });
+  runner.on("end", () => report.end());
   runner.on("end", () => (report.isStopped ? report.exitSoon() : passEnded()));
 }
 
@@ -339,9 +412,9 @@ function followMocha(runner, report) {
  * Mocha has room for only one reporter, and recent releases are ES modules, which cannot be wrapped. So its runner is
  * recognised by its first event.
  *
- * @param {boolean} stopsAtFailure
+ * @param {Settings} settings
  */
-function awaitMocha(stopsAtFailure) {
+function awaitMocha(settings) {
   const prototype = /** @type {any} */ (EventEmitter.prototype);
   const emit = prototype.emit;
   let isFound = false;
@@ -352,7 +425,7 @@ function awaitMocha(stopsAtFailure) {
         prototype.emit = emit;
       }
       if (!this.isParallelMode?.()) {
-        followMocha(this, new Report("mocha", stopsAtFailure));
+        followMocha(this, new Report("mocha", settings));
       }
     }
     return emit.apply(this, parts);
@@ -362,15 +435,15 @@ function awaitMocha(stopsAtFailure) {
 /**
  * rcsim appends the call of this function to the file.
  *
- * @param {{ stopsAtFailure: boolean }} settings
+ * @param {Settings} settings
  */
-module.exports.install = ({ stopsAtFailure }) => {
+module.exports.install = (settings) => {
   // The tests of workers run side by side, and a worker that exits is started again.
   if (process.env.JEST_WORKER_ID || process.env.MOCHA_WORKER_ID || process.env[OUTER_RUNNER]) {
     return;
   }
-  awaitJest(stopsAtFailure);
+  awaitJest(settings);
   if (process.argv.some((word) => word.includes("mocha"))) {
-    awaitMocha(stopsAtFailure);
+    awaitMocha(settings);
   }
 };

@@ -1,7 +1,7 @@
 """rcsim loads this into pytest inside the simulation.
 
-It changes no setting and skips no test: it writes one line of JSON for each event to a device that only rcsim reads.
-`report.rs` describes the events.
+It stretches the timeouts of pytest-timeout, and writes one line of JSON for each event to a device that only rcsim
+reads. It skips no test. `report.rs` describes the events.
 """
 
 from __future__ import annotations
@@ -41,6 +41,9 @@ def pytest_sessionstart(session: pytest.Session) -> None:
 class Report:
     """Writes the events of one session."""
 
+    # What a test gets beyond its own timeout. rcsim appends the line that sets it.
+    extra_s = 0.0
+
     def __init__(self, config: pytest.Config) -> None:
         self.config = config
         self.device = os.open(DEVICE, os.O_WRONLY)
@@ -49,7 +52,23 @@ class Report:
         self.has_run_test = False
         # The exception of each phase of a test. Whether it counts is only known when that phase is logged.
         self.errors: dict[str | None, BaseException | None] = {}
-        self.write({"event": "started", "runner": "pytest"})
+        self.timeouts: Any = config.pluginmanager.get_plugin("timeout")
+        stretches = self.extra_s > 0 and hasattr(self.timeouts, "pytest_timeout_set_timer")
+        self.write({"event": "started", "runner": "pytest", "stretches": stretches})
+
+    @pytest.hookimpl(optionalhook=True, tryfirst=True)
+    def pytest_timeout_set_timer(self, item: pytest.Item, settings: Any) -> Any:
+        """Lets a test outlive an outage. After a failure, many long timeouts in a row would look like a hang."""
+        if self.has_failed or not hasattr(self.timeouts, "pytest_timeout_set_timer"):
+            return None
+        longer = settings._replace(timeout=settings.timeout + self.extra_s)
+        return self.timeouts.pytest_timeout_set_timer(item, longer)
+
+    @pytest.hookimpl(trylast=True)
+    def pytest_sessionfinish(self) -> None:
+        """A process that does not exit after this is kept alive only by what a failed test has left open."""
+        if self.has_failed:
+            self.write({"event": "ended"})
 
     @pytest.hookimpl(hookwrapper=True)
     def pytest_runtest_makereport(self, call: pytest.CallInfo[None]) -> Generator[None, None, None]:

@@ -44,7 +44,7 @@ impl Watch {
             self.length += line.len();
             let next = self.suite.tests.get(self.passed);
             match Event::read(line) {
-                Event::Started(_) if self.passed == 0 => {}
+                Event::Started { .. } if self.passed == 0 => {}
                 Event::Passed(name) if next.is_some_and(|it| it.name == name) => self.passed += 1,
                 _ => self.needed = None,
             }

@@ -7,12 +7,13 @@ use crate::fault::Fault::{self, *};
 pub(super) const CHECK: &str = "AssertionError: no";
 pub(super) const ERROR: &str = "ConnectionError: no";
 const CRASH: &str = "TypeError: no";
+pub(super) const TIMEOUT: &str = "Error: Test timed out in 5000ms.";
 const UNKNOWN: &str = "it did not work";
 
 pub(super) fn all() -> Vec<Case> {
     [failed_requests(), redirects(), lasting_errors(), workers(), subscribers(), ttls(), repeats()]
         .into_iter()
-        .chain([lost_writes(), expiries_and_replicas(), delays(), client_defaults()])
+        .chain([lost_writes(), expiries_and_replicas(), delays(), client_defaults(), timeouts()])
         .flatten()
         .collect()
 }
@@ -259,11 +260,40 @@ fn client_defaults() -> Vec<Case> {
             ("GET a = given-up hit ~5000", ERROR, "gave-up"),
             ("GET a = given-up hit ~30000; GET a = 1 direct @1", PASSES, "passed"),
         ]),
+        // Advice hides no harm.
+        with(Silence, "SET a 1 = OK a>1; EXPIRE a 9 = :1 +0 a>1!", &[
+            ("SET a 1 = OK a>1; EXPIRE a 9 = ends hit ~30000", PASSES, "ttl-lost"),
+            ("SET a 1 = ends hit ~30000", PASSES, "silent-host"),
+        ]),
         with(NewAddresses, "GET a = 1", &[
             ("GET a = reset hit; connect = ends @- ~5000; connect = ends @- ~5000", ERROR, "old-addresses"),
             ("GET a = reset hit; connect = ends @- ~5000", ERROR, "gave-up"),
             ("GET a = reset hit; connect = ends @- ~5000; GET a = 1 direct @1", PASSES, "passed"),
             ("GET a = reset hit", ERROR, "gave-up"),
+        ]),
+    ].concat()
+}
+
+/// The freeze and the pause last for a second.
+#[rustfmt::skip]
+fn timeouts() -> Vec<Case> {
+    [
+        with(Freeze, "GET a = 1", &[
+            ("GET a = ends hit ~500", TIMEOUT, "cut-short"),
+            ("GET a = ends hit ~500", UNKNOWN, "cut-short"),
+            ("GET a = ends hit ~500", CHECK, "after-retry"),
+            ("GET a = given-up hit ~500", ERROR, "gave-up"),
+            ("GET a = ends hit ~500", ERROR, "stopped-waiting"),
+            ("GET a = 1 hit ~500", ERROR, "after-retry"),
+            ("GET a = 1 hit ~1000; end = ok +5000", TIMEOUT, "after-retry"),
+        ]),
+        with(PausedAfter, "GET a = 1", &[
+            ("GET a = 1 hit; end = ok +1000", TIMEOUT, "cut-short"),
+            ("GET a = 1 hit; end = ok +5000", TIMEOUT, "timing"),
+        ]),
+        with(Reset, "GET a = 1", &[
+            ("GET a = reset hit; end = ok +2000", TIMEOUT, "hidden-error"),
+            ("GET a = reset hit; end = ok +2000", ERROR, "gave-up"),
         ]),
     ].concat()
 }

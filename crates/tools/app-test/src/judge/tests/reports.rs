@@ -105,6 +105,31 @@ fn a_run_with_skipped_tests_is_blamed_only_for_harm_that_the_whole_run_has_too()
 }
 
 #[test]
+fn a_hang_after_a_failed_test_is_no_bug_if_the_tests_have_ended_and_a_connection_is_open() {
+    let ended = [failed("sums", "Error"), json!({ "event": "ended" })];
+    let printed = "not ok 1 - a\n  ---\n  error: 'Connection is closed.'\n  name: 'Error'\n  ...";
+    let idle = "SET a 1 = reset hit; end = ok +300000";
+    let case = case_of("never-ends");
+    let rule = |run: &Observed| rule_of(&case.judge(run, &case.control_run(), Backend::Model)).to_owned();
+    for (record, events, expected) in [
+        (idle, &ended[..], "left-open"),
+        (idle, &ended[..1], "never-ends"),
+        ("SET a 1 = reset hit; close = ok; end = ok +300000", &ended[..], "never-ends"),
+    ] {
+        let run = reporting(observed(&[Reset], record, HANGS), "mocha", events, SECOND_NS);
+        assert_eq!(rule(&run), expected, "{record}: {events:?}");
+    }
+    let busy = "SET a 1 = reset hit; GET b = 1 +300000";
+    for (record, text, is_bug) in [(idle, printed, false), (idle, ERROR, true), (busy, printed, true)] {
+        let run = printing(observed(&[Reset], record, HANGS), text);
+        assert_eq!(rule(&run) == "never-ends", is_bug, "{record}: {text}");
+    }
+    // The open connection hides no bug of the failed test.
+    let moved = observed(&[SlotMoved], "SET a 1 = OK hit; end = ok +300000", HANGS);
+    assert_eq!(rule(&reporting(moved, "mocha", &ended, 2 * SECOND_NS)), "nothing-to-cope");
+}
+
+#[test]
 fn a_second_write_in_a_run_with_skipped_tests_needs_no_whole_run() {
     let case = case_of("ran-twice");
     let events = [failed("sums", "Error"), json!({ "event": "stopped" })];
@@ -188,7 +213,14 @@ fn a_failure_of_pytest_has_the_name_of_its_printed_form_and_its_values() {
         "frames": "at (/p/site-packages/client.py:7)\nat (t/test_cart.py:3)",
     });
     let failure = failure_of("nothing-to-cope", "1 error", "pytest", &[event]);
-    assert_eq!(failure.id, "wrong result: t/test_cart.py > TestCart.test_sum: AssertionError: counted twice");
+    assert_eq!(
+        failure.id,
+        "wrong result: t/test_cart.py > TestCart.test_sum[a.b]: AssertionError: counted twice"
+    );
+    for (case, is_accepted) in [("", true), ("[a.b]", true), ("[a.c]", false)] {
+        let line = failure.id.replace("[a.b]", case);
+        assert_eq!(Accepted::parse(&line).unwrap().covers(&failure), is_accepted, "{line}");
+    }
     assert_eq!(failure.test.as_deref(), Some("ERROR at teardown of TestCart.test_sum[a.b]"));
     assert_eq!(failure.line, "AssertionError: counted twice: assert 2 == 1");
     assert_eq!(failure.place.as_deref(), Some("t/test_cart.py:3"));
