@@ -40,6 +40,7 @@ mypy
 mypy ../../scripts/{client-suites,redis-suite} \
   ../../scripts/{build_site,bugs-of-binaries,reader_cost,publish-crates,planted-bugs,measure-bulk,measure-link-memory,measure-programs,measure-search}.py
 mypy ../../scripts/doctor-incidents
+mypy ../../scripts/check-causes.py
 mypy ../../scripts/compare-profiles.py ../../scripts/compare-profiles/load.py
 mypy ../../crates/tools/app-test/src/suite/reporter.py
 mypy ../../crates/client-suite/tests/reference

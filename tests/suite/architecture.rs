@@ -86,15 +86,14 @@ const HOUSE: &[Arrows] = &[
     ),
     arrows("check", &["protocol", "observe"], &["fixedbitset", "indexmap", "litemap", "petgraph"]),
     arrows("report", &["protocol", "observe"], &["litemap", "memchr", "serde_json", "textwrap"]),
-    arrows("explain", &["protocol", "observe", "report"], &["litemap", "petgraph", "serde_json"]),
     arrows("runner", &["engine", "protocol", "observe", "world", "check", "scenario"], &["litemap"]),
+    arrows("explain", &["protocol", "observe", "scenario", "report", "runner"], &["litemap", "petgraph", "serde_json"]),
     arrows("app-test", &["protocol", "observe", "node", "scenario", "report"], &["serde_json"]),
     arrows("election", &["protocol", "observe", "node"], &["xxhash-rust"]),
     arrows(
         "explore",
         &[
-            "process-api", "election", "engine", "protocol", "observe", "scenario", "report", "explain", "runner",
-            "app-test",
+            "process-api", "election", "engine", "protocol", "observe", "scenario", "report", "runner", "app-test",
         ],
         &["diffy", "serde", "serde_json", "thiserror"],
     ),

@@ -107,7 +107,7 @@ fn findings_go_back_to_what_matters_and_not_to_what_was_last() {
         ("HS-07", "L2", "are restarted"),
         ("EL-05", "L4", "the network is degraded"),
         ("FD-07", "L4", "sees its clock jump"),
-        ("EL-11", "L4", "cause: n4 cannot start an election: it has not synced with a master"),
+        ("EL-11", "L4", "how: n4 cannot start an election: it has not synced with a master"),
         ("EL-07", "L4", "the voter has already voted in epoch"),
     ];
     let squeeze = |text: &str| text.split_whitespace().collect::<Vec<_>>().join(" ");

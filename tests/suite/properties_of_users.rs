@@ -118,6 +118,12 @@ fn the_strategy_of_the_guide_finds_missing_safeguards_of_elections() {
         let (number, failure) = found.unwrap_or_else(|| panic!("{rule:?} is not missed"));
         println!("{rule:?} is missed in case {number}");
         assert!(failure.summary.findings.iter().any(|finding| finding.id == invariant), "{failure}");
+        if rule == Rule::OneVotePerEpoch {
+            assert!(
+                failure.to_string().contains("the safeguard one-vote-per-epoch is switched off"),
+                "{failure}"
+            );
+        }
     }
 }
 

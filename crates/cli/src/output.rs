@@ -18,7 +18,6 @@ pub(crate) mod layout;
 pub(crate) mod log_folder;
 pub(crate) mod progress;
 pub(crate) mod reproduction;
-pub(crate) mod short_report;
 pub(crate) mod sweep_page;
 pub(crate) mod terminal;
 pub(crate) mod used_files;

@@ -10,6 +10,7 @@ use rcsim_observe::{Finding, FindingKind, Summary, Verdict};
 use rcsim_report::failed_application::ASSERTION_ID;
 use rcsim_report::requests::RunRequests;
 use rcsim_report::{Interest, Plain, RunInfo, human, shell};
+use rcsim_runner::{FinishedRun, Options, Servers};
 use rcsim_scenario::{Scenario, Span, When};
 
 use crate::{Simulation, foreign_cases, rerun};
@@ -61,6 +62,15 @@ impl Failure {
         scenario: &Scenario,
         servers: UsedServers,
     ) -> Failure {
+        // Only the smallest case of a property is worth the experiments, and they cannot repeat a test's own assertion.
+        if assertion.is_none()
+            && servers.options.is_empty()
+            && (!rerun::has_attempt() || rerun::lacks_report())
+        {
+            let options = &Options::seeded(summary.seed);
+            let run = FinishedRun { scenario, options, servers: &Servers::default(), summary: &summary };
+            summary.impact.causes = run.causes_of_failure(&|| true);
+        }
         rerun::note_report();
         let file = rerun::save_faults(scenario);
         let own_file = Box::new(rerun::save_own_faults(scenario));

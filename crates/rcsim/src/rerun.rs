@@ -100,7 +100,7 @@ pub(crate) fn keep_panic_report(report: String) {
 }
 
 /// Whether the test runs its smallest failing case, and has no report for it yet.
-fn lacks_report() -> bool {
+pub(crate) fn lacks_report() -> bool {
     // A simulation in another thread-local variable may be dropped after this one.
     let lacks =
         ATTEMPT.try_with(|it| it.borrow().as_ref().is_some_and(|it| it.is_smallest && !it.is_reported));

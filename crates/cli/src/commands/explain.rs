@@ -2,18 +2,16 @@
 
 use std::sync::atomic::Ordering;
 
-use rcsim_explain::{Explanation, ExplanationRequest, RecordedRun};
+use rcsim_explain::{Explanation, ExplanationRequest, Inquiry, ObservedRun};
 use rcsim_explore::coverage::Coverage;
-use rcsim_explore::omission::Omissions;
 use rcsim_explore::shrink::choose;
-use rcsim_explore::subject::{Explainer, ObservedRun};
 use rcsim_explore::{SeedResult, Signature};
 use rcsim_observe::{Finding, Place, Record, Summary};
 use rcsim_report::brief::{SCREEN_LINES, SCREEN_WIDTH};
 use rcsim_report::human::joined;
 use rcsim_report::secrets::{Secrets, mask_json};
 use rcsim_report::{Interest, advice, wrap};
-use rcsim_runner::{Keep, Options};
+use rcsim_runner::{FinishedRun, Keep, Options, SearchBudget};
 use rcsim_scenario::Scenario;
 
 use crate::exit::{CommandError, Exit};
@@ -43,26 +41,29 @@ pub(crate) fn explain(arguments: &ExplainArguments, terminal: &Terminal) -> Resu
     let options = Options { keep: Keep::All, known_weaknesses, until_ns, ..Options::seeded(seed) };
     let interrupted = interrupt::flag();
     let go_on = || !interrupted.load(Ordering::Relaxed);
-    let mut observed = ObservedRun::of(&scenario, &options, &servers, &go_on)?;
-    if arguments.event.is_none() && arguments.reruns != Some(0) && terminal.level.is_some() {
-        crate::commands::advice::add(
-            &mut observed.summary,
-            &source,
-            &arguments.common,
-            &options,
-            &servers,
-            &go_on,
-        );
-    }
-    let run = &observed.summary;
-    let reruns = Omissions::new(&scenario, &options, &servers, run, arguments.reruns, &go_on)?;
-    let recorded = observed.recorded();
-    let answer =
-        go_on().then(|| answer(arguments, &scenario, &options, recorded, &reruns, terminal)).transpose()?;
+    let observed = ObservedRun::of(&scenario, &options, &servers, &go_on)?;
+    let inquiry = Inquiry {
+        run: FinishedRun {
+            scenario: &scenario,
+            options: &options,
+            servers: &servers,
+            summary: &observed.summary,
+        },
+        states: &observed.states,
+        budget: arguments.reruns.map_or(SearchBudget::THOROUGH, |runs| SearchBudget::of_runs(runs as u64)),
+        go_on: &go_on,
+    };
+    let answer = go_on().then(|| answer(arguments, inquiry, terminal)).transpose()?;
     let Some(answer) = answer.filter(|_| go_on()) else {
         terminal.interrupted("the run was interrupted, so nothing can be explained");
         return Ok(Exit::Interrupted);
     };
+    let run = &mut observed.summary.clone();
+    if arguments.event.is_none() && arguments.reruns != Some(0) && terminal.level.is_some() {
+        run.impact.causes = answer.harms().to_vec();
+        crate::commands::advice::add(run, &source, &arguments.common, &options, &servers, &go_on);
+    }
+
     match arguments.format {
         TableFormat::Json => {
             let mut object = answer.to_json();
@@ -107,39 +108,32 @@ fn text(answer: &Explanation<'_>, run: &Summary, terminal: &Terminal) -> String 
 
 /// Explains what the options ask for; without any, the most serious finding, or else the worst harm.
 fn answer<'a>(
-    arguments: &'a ExplainArguments,
-    scenario: &'a Scenario,
-    options: &Options,
-    recorded: RecordedRun<'a>,
-    reruns: &Omissions<'_>,
+    arguments: &ExplainArguments,
+    inquiry: Inquiry<'a>,
     terminal: &Terminal,
 ) -> Result<Explanation<'a>, CommandError> {
-    let run = recorded.summary;
-    let explained = |request| match request {
-        ExplanationRequest::LostWrites => Ok(Explanation::of_worst_loss(recorded, reruns)),
-        _ => Ok(Explanation::of(recorded, request)),
-    };
+    let FinishedRun { scenario, options, summary: run, .. } = inquiry.run;
+    let explained = |request| Ok(Explanation::of(inquiry.recorded(), request));
     let place = arguments.node.as_deref().map(|name| place(name, run)).transpose()?;
     let until_ns = arguments.at.map_or(u64::MAX, |at| at.as_nanos());
     if let Some(name) = &arguments.event {
         return explained(ExplanationRequest::Event { name, place, until_ns });
     }
     if arguments.lost_writes {
-        return explained(ExplanationRequest::LostWrites);
+        return Ok(inquiry.lost_writes());
     }
-    let explainer = Explainer { scenario, options, run: recorded, reruns };
     if let Some(id) = &arguments.finding
         && let Some(finding) = finding(id, scenario, options, run)
     {
-        return Ok(explainer.finding(finding));
+        return Ok(inquiry.finding(finding));
     }
     if arguments.finding.is_none()
-        && let Some(finding) = explainer.main_finding()
+        && let Some(finding) = rcsim_runner::main_finding(inquiry.run)
     {
         if let Some(shortfall) = &finding.facts.shortfall {
             terminal.note(&format!("{} ({})", Secrets::of(run).masked(&shortfall.clause()), finding.id));
         }
-        return Ok(explainer.main().expect("a finding has an explanation"));
+        return Ok(inquiry.main().expect("a finding has an explanation"));
     }
     let all: Vec<&str> = run.findings.iter().map(|finding| finding.id.as_str()).collect();
     match &arguments.finding {
@@ -151,7 +145,7 @@ fn answer<'a>(
         }
         None => {
             let is_open_question = (place.is_none() && arguments.at.is_none()) || !run.losses.is_empty();
-            if let Some(worst) = is_open_question.then(|| Explanation::of_worst(recorded, reruns)).flatten() {
+            if let Some(worst) = is_open_question.then(|| inquiry.worst()).flatten() {
                 return Ok(worst);
             }
             let is_meant =

@@ -2,6 +2,7 @@
 
 use std::error::Error;
 use std::path::Path;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use rcsim_explore::gate::Builds;
@@ -370,7 +371,13 @@ fn print(
         _ => reproduction::of_sweep(description, &servers.words()),
     };
     let width = if format == ExploreFormat::Human { terminal.report_width() } else { usize::MAX };
-    let about = SweepInfo { command: &command, again, width };
+    let go_on = || !interrupt::flag().load(Ordering::Relaxed);
+    // Another version may give other runs.
+    let shows_cause =
+        format == ExploreFormat::Human && terminal.level.is_some() && description.version == VERSION;
+    let causes =
+        if shows_cause && go_on() { human::cause_rows(description, swept, &go_on) } else { Vec::new() };
+    let about = SweepInfo { command: &command, again, width, causes: &causes };
     match format {
         ExploreFormat::Json => terminal.exact(&format!("{}\n", json::to_json(description, swept, &command))),
         ExploreFormat::Human => {

@@ -11,7 +11,7 @@ use std::sync::atomic::Ordering;
 use rcsim_lab::Recording;
 use rcsim_observe::{BinaryReport, Summary, Verdict};
 use rcsim_report::Interest;
-use rcsim_runner::{Keep, Options, Servers};
+use rcsim_runner::{FinishedRun, Keep, Options, Servers};
 use rcsim_scenario::{Scenario, Span};
 use rcsim_trace::TraceFormat;
 
@@ -40,7 +40,7 @@ pub(crate) fn run(arguments: &RunArguments, terminal: &Terminal) -> Result<Exit,
     let saved = files.kept.take().map_or(Ok(()), |kept| kept.save(&mut result.summary, terminal));
     let is_cut_short = !go_on();
     setup.test_assumptions(&mut result.summary, &go_on);
-    setup.add_advice(&mut result.summary, &go_on);
+    setup.add_causes_and_advice(&mut result.summary, &go_on);
 
     let verdict = result.summary.verdict;
     let sim_ns = result.summary.sim_ns;
@@ -54,7 +54,7 @@ pub(crate) fn run(arguments: &RunArguments, terminal: &Terminal) -> Result<Exit,
     }
     if !go_on() {
         terminal.interrupted(
-            "the run and its report are complete, but its reruns for assumptions and advice are not",
+            "the run and its report are complete, but its reruns for assumptions, causes and advice are not",
         );
         return Ok(Exit::Interrupted);
     }
@@ -179,11 +179,20 @@ impl<'a> RunSetup<'a> {
         rcsim_runner::test_assumptions(summary, &self.scenario, &self.options, &self.servers, go_on);
     }
 
-    /// Tries other settings in further runs, but only if the report will show the result.
-    fn add_advice(&self, summary: &mut Summary, go_on: &dyn Fn() -> bool) {
+    /// Searches for the causes of a failure and tries other settings, but only if the report will show the results.
+    fn add_causes_and_advice(&self, summary: &mut Summary, go_on: &dyn Fn() -> bool) {
         let is_shown = matches!(self.arguments.format, RunFormat::Human | RunFormat::Json)
             && self.terminal.level.is_some()
             && !report::is_about_program_only(self, summary);
+        if is_shown {
+            let run = FinishedRun {
+                scenario: &self.scenario,
+                options: &self.options,
+                servers: &self.servers,
+                summary,
+            };
+            summary.impact.causes = rcsim_explain::causes_of_failure(run, go_on);
+        }
         // `--swarm` would replace the advised settings with its own.
         if is_shown && !self.arguments.swarm {
             advice::add(summary, &self.source, &self.arguments.common, &self.options, &self.servers, go_on);

@@ -6,7 +6,7 @@ use rcsim_explore::gate::{Builds, Side, Unshrinkable};
 use rcsim_explore::outcome::GroupedFinding;
 use rcsim_explore::pin::pinned;
 use rcsim_explore::shrink::{choose, is_drawn_expectation, run_once};
-use rcsim_explore::{ScenarioSize, SeedResult, Shrink, ShrinkStop, Shrunk};
+use rcsim_explore::{NeededFaults, ScenarioSize, SeedResult, Shrink, ShrinkStop, Shrunk};
 use rcsim_observe::Verdict;
 use rcsim_protocol::RuleSet;
 use rcsim_protocol::phrases::counted;
@@ -210,17 +210,18 @@ fn chosen<'a>(outcome: &'a SeedResult, id: Option<&str>) -> Result<&'a GroupedFi
 fn tell(shrunk: &Shrunk, terminal: &Terminal) {
     tell_sizes(shrunk.before, shrunk.after, terminal);
     terminal.note(&format!("the small scenario still has the finding {}", shrunk.found.title()));
-    let Shrunk { original_mechanism, mechanism, .. } = shrunk;
-    if mechanism != original_mechanism {
-        terminal.warning(&format!(
-            "the mechanism has changed; leave out --any-mechanism to keep it. Before: {original_mechanism}. Now: {mechanism}"
-        ));
-    } else if mechanism.is_known() {
-        terminal.note(&format!("the mechanism is the same: {mechanism}"));
-    } else if shrunk.found.shortfall.is_some() {
-        terminal.note(
-            "rcsim does not know how this failure comes about, so check that its cause is still the same",
-        );
+    let has_faults = shrunk.scenario.timeline.iter().any(|entry| entry.kind().is_fault());
+    match shrunk.needs {
+        NeededFaults::Each => {
+            terminal.note("it needs each of its faults: without any one of them, it does not fail")
+        }
+        NeededFaults::Some => terminal.note("it needs its faults: without them, it does not fail"),
+        NeededFaults::None if has_faults => {
+            terminal.note(
+                "the original may fail without its faults too, so check that the cause is still the same",
+            );
+        }
+        NeededFaults::None => {}
     }
     terminal.note(&match shrunk.stop {
         ShrinkStop::Minimal if is_drawn_expectation(&shrunk.found, &shrunk.scenario) => {

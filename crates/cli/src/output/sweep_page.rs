@@ -42,7 +42,7 @@ impl SweepPage {
             }
             _ => reproduction::of_sweep(description, &servers.words()),
         };
-        let about = SweepInfo { command: &command, again, width: usize::MAX };
+        let about = SweepInfo { command: &command, again, width: usize::MAX, causes: &[] };
         // After Ctrl-C nobody wants to wait for more runs.
         let opened = if swept.stop != SweepStop::Interrupted { opened } else { None };
         destination.write(&rcsim_explore::page(description, swept, &about, opened))

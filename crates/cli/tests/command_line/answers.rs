@@ -130,8 +130,8 @@ fn each_step_of_a_rollout_has_its_own_cost() {
         ]
     );
     let explained = rcsim_reading(ROLLOUT, &["explain", "-"]);
-    assert!(explained.stdout.contains("was shut down [rollout-1-"), "{}", explained.stdout);
-    assert!(explained.stdout.contains("no failover"), "{}", explained.stdout);
+    assert!(explained.stdout.contains("is asked to shut down"), "{}", explained.stdout);
+    assert!(explained.stdout.contains("does not suspect it"), "{}", explained.stdout);
 }
 
 #[test]

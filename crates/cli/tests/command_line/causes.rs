@@ -1,4 +1,4 @@
-//! `rcsim explain` and `rcsim shrink` tell a cause from a fault that only changes the luck of a run.
+//! Reports name the cause that experiments find, and `rcsim shrink` keeps it.
 
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
@@ -7,42 +7,190 @@ use serde_json::{Value, json};
 use crate::binary::{object, rcsim_reading, run_text};
 use crate::one_screen::RANDOM_FAULTS;
 
-fn explain(scenario: &str, options: &[&str]) -> String {
-    let ended = rcsim_reading(scenario, &[&["explain", "-"], options].concat());
-    assert_eq!(ended.code, 0, "{}", ended.stderr);
-    ended.stdout
-}
-
-/// The first remark of an explanation.
-fn cause(explanation: &str) -> &str {
-    explanation.lines().nth(1).unwrap_or_default()
-}
-
+/// Twenty seconds of a cluster with a node timeout of 1 s and a client, in which no write may be lost.
 fn with_timeline(timeline: Value) -> Value {
     json!({
         "name": "x",
         "cluster": { "settings": { "cluster-node-timeout": "1s", "save": "" } },
-        "clients": [{ "name": "app", "rate": "20/s" }],
+        "clients": [{ "name": "app", "rate": "20/s", "workload": "counters" }],
         "timeline": timeline,
-        "until": "10s",
+        "expect": [{ "lost-acknowledged-writes": 0 }],
+        "until": "20s",
     })
+}
+
+/// The same with an AOF and without a client. The slots must be served within 5 s of the entry `dies`.
+fn with_deadline(timeline: Value) -> Value {
+    let mut scenario = with_timeline(timeline);
+    scenario["cluster"]["settings"]["appendonly"] = json!("yes");
+    scenario["clients"] = json!([]);
+    scenario["expect"] = json!([{ "eventually": "slots-covered", "within": "5s", "of": "dies" }]);
+    scenario
+}
+
+fn harms(scenario: &str, options: &[&str]) -> Vec<Value> {
+    let report = object(&run_text(scenario, &[&["--format", "json"], options].concat()));
+    report["answer"]["causes"].as_array().expect("a list").clone()
+}
+
+/// The ids in a list of executions, without the restarts.
+fn ids(executions: &Value) -> Vec<&str> {
+    let all = executions.as_array().expect("a list").iter().filter_map(|it| it["id"].as_str());
+    all.filter(|id| !id.ends_with("-restart")).collect()
+}
+
+/// Requires this cause for the first harm, and returns that harm.
+#[track_caller]
+fn assert_cause(scenario: &Value, entries: &[&str]) -> Value {
+    let harm = harms(&scenario.to_string(), &[]).remove(0);
+    assert_eq!((&harm["result"], ids(&harm["entries"])), (&json!("cause"), entries.to_vec()), "{harm:#}");
+    harm
+}
+
+fn words(text: &str) -> String {
+    text.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+#[test]
+fn the_report_says_which_fault_how_and_how_that_was_tested() {
+    let timeline = json!([
+        { "id": "idle", "at": "2s", "pause": "n6", "for": "300ms" },
+        { "id": "quick", "at": "5s", "crash": "n1", "for": "100ms" },
+    ]);
+    let ended = run_text(&with_timeline(timeline).to_string(), &[]);
+    let row = |label| words(&ended.row(label));
+    assert_eq!(row("cause"), "n1 is killed (kill -9) at T+05.000s [quick], and restarted 100ms later");
+    assert_eq!(
+        row("how"),
+        "the master n1 came back empty (appendonly no); its replica n4 then dropped its own data to copy it"
+    );
+    assert_eq!(row("tested"), "with only this, it happens in 4 of 4 other seeds; without it, in none");
+    assert!(!ended.stdout.contains("idle"), "{}", ended.stdout);
+}
+
+#[test]
+fn a_run_that_passes_or_is_quiet_makes_no_experiments() {
+    let mut scenario = with_timeline(json!([{ "at": "5s", "crash": "n1", "for": "100ms" }]));
+    assert_eq!(harms(&scenario.to_string(), &["-q"]).len(), 0);
+    scenario["expect"] = json!([]);
+    assert_eq!(harms(&scenario.to_string(), &[]).len(), 0);
 }
 
 #[test]
 #[ignore = "slow"]
-fn a_fault_that_only_shifts_a_race_is_no_cause() {
-    let answer = explain(RANDOM_FAULTS, &["--seed", "7"]);
-    assert!(answer.contains("does not happen without nemesis-5-crash; it still happens without"), "{answer}");
-    assert!(
-        answer.contains("a race between the restart and the failover: with the same timeline"),
-        "{answer}"
+fn each_loss_has_its_own_cause() {
+    let scenario = with_timeline(json!([
+        { "id": "first", "at": "8s", "crash": "n2", "for": "100ms" },
+        { "id": "second", "at": "16s", "crash": "n2", "for": "100ms" },
+    ]));
+    let harms = harms(&scenario.to_string(), &[]);
+    let mut causes = Vec::from_iter(harms.iter().map(|it| ids(&it["entries"])));
+    causes.sort();
+    assert_eq!(causes, [["first"], ["second"]]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_fault_that_needs_an_earlier_one_is_named_with_it() {
+    let mut scenario = with_timeline(json!([
+        { "id": "bad-disk", "at": "5s", "disk": { "node": "n1", "fsync": "fail" }, "for": "1300ms" },
+        { "id": "power-loss", "at": "9300ms", "power-off": "n1", "for": "2s" },
+    ]));
+    scenario["cluster"] =
+        json!({ "version": "valkey-9.1", "settings": { "cluster-node-timeout": "5s", "appendonly": "yes" } });
+    scenario["clients"] =
+        json!([{ "name": "app", "rate": "25/s", "workload": "counters", "concurrency": 8 }]);
+    assert_cause(&scenario, &["bad-disk", "power-loss"]);
+}
+
+/// Without `early-pause`, n2 is still a master, and `harmless` would miss the deadline too.
+#[test]
+#[ignore = "slow"]
+fn a_fault_of_a_replica_does_not_turn_into_one_of_a_master() {
+    let scenario = with_deadline(json!([
+        { "id": "early-pause", "at": "2s", "pause": "n2", "for": "4s" },
+        { "id": "dies", "at": "12s", "power-off": "n1" },
+        { "id": "replica-crash", "at": "12500ms", "crash": "n4", "for": "500ms" },
+        { "id": "harmless", "at": "15s", "crash": "n2", "for": "4s" },
+    ]));
+    let harm = assert_cause(&scenario, &["dies", "replica-crash"]);
+    assert_eq!(harm["masters"], json!(["n5"]));
+    assert!(harm["how"].to_string().contains("n4 cannot start an election"), "{harm:#}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_handover_that_a_fault_has_defeated_stays() {
+    let scenario = with_timeline(json!([
+        { "id": "cut-off", "at": "2s", "partition": [["n4"], ["*"]], "for": "7s" },
+        { "id": "handover", "at": "3s", "failover": "n4" },
+        { "id": "patch", "at": "17s", "stop": "n1", "for": "100ms" },
+    ]));
+    let harm = assert_cause(&scenario, &["cut-off", "patch"]);
+    assert_eq!(ids(&harm["in_spite_of"]), ["handover"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_missing_safeguard_is_part_of_the_cause() {
+    let mut scenario = with_timeline(json!([{ "id": "dies", "at": "5s", "crash": "n2", "for": "8s" }]));
+    scenario["cluster"]["without"] = json!(["majority-elects", "rank-delays"]);
+    scenario["expect"] = json!([]);
+    assert_eq!(assert_cause(&scenario, &["dies"])["safeguards"], json!(["majority-elects"]));
+}
+
+#[test]
+#[ignore = "slow"]
+fn one_repetition_with_its_random_target_can_be_the_cause() {
+    let mut scenario =
+        with_timeline(json!([{ "id": "chaos", "every": "4s", "times": 4, "pause": "one", "for": "3s" }]));
+    scenario["expect"] = json!([{ "never": "promoted" }]);
+    let harm = assert_cause(&scenario, &["chaos"]);
+    assert_eq!((&harm["hits"], &harm["hits_without"]), (&json!(4), &json!(0)), "{harm:#}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn one_node_of_a_rollout_can_be_the_cause() {
+    let rollout = json!({ "id": "roll", "at": "2s", "rollout": ["n5", "n6", "n1"], "away": "200ms", "ready": "started" });
+    assert_cause(&with_timeline(json!([rollout])), &["roll-n1-stop"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn only_the_lasting_fault_is_the_cause_of_a_missed_check() {
+    let mut scenario = with_timeline(json!([
+        { "id": "lasting", "at": "3s", "network": { "between": ["n1", "n4"], "refuse": true, "reset": true }, "for": "15s" },
+        { "id": "harmless", "at": "8s", "network": { "between": ["n2", "n5"], "reset": true }, "for": "10ms" },
+        { "at": "15s", "check": [{ "state": "replicas-attached" }] },
+    ]));
+    scenario["expect"] = json!([]);
+    assert_cause(&scenario, &["lasting"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn of_two_sufficient_faults_one_is_named_and_the_other_is_announced() {
+    let mut scenario = with_timeline(json!([
+        { "at": "5s", "pause": "n1", "for": "4s" },
+        { "at": "5s", "partition": [["n1"], ["*"]], "for": "4s" },
+    ]));
+    scenario["expect"] = json!([{ "never": "promoted" }]);
+    assert_eq!(assert_cause(&scenario, &["partition-1"])["second_way"], true);
+}
+
+#[test]
+#[ignore = "slow"]
+fn explain_agrees_with_the_report_and_names_no_cause_when_its_budget_ends() {
+    let explain = |options: &[&str]| {
+        rcsim_reading(RANDOM_FAULTS, &[&["explain", "-", "--seed", "7"], options].concat())
+    };
+    assert_eq!(
+        object(&explain(&["--format", "json"]))["causes"][0],
+        harms(RANDOM_FAULTS, &["--seed", "7"])[0]
     );
-    assert!(!answer.contains("fault nemesis-1-pause") && !cause(&answer).contains("nemesis-2"), "{answer}");
-    assert!(answer.contains("for 6.63s"), "{answer}");
-    // This budget is enough for the original's seed, with which the pause seems to matter, but for no other.
-    let hasty = explain(RANDOM_FAULTS, &["--seed", "7", "--reruns", "6"]);
-    assert!(hasty.contains("not confirmed: with this seed") && !hasty.contains("does not happen"), "{hasty}");
-    assert!(!hasty.contains("fault nemesis-1-pause"), "{hasty}");
+    let hasty = explain(&["--reruns", "3"]).stdout;
+    assert!(hasty.contains("the budget for experiments ended") && !hasty.contains("  cause:"), "{hasty}");
 }
 
 /// A short fault of n5 or n6, the replicas of the other shards, before n1 fails.
@@ -59,110 +207,152 @@ fn harmless_fault(id: &str, dice: &mut ChaCha8Rng) -> Value {
     entry
 }
 
-#[test]
-#[ignore = "slow"]
-fn harmless_faults_on_other_shards_are_never_named_as_causes() {
+/// Of each of some kinds of failure, `count` scenarios that fail. Three harmless faults come before the entry `main`.
+fn generated_failures(count: usize) -> Vec<Value> {
     let no_loss = json!([{ "lost-acknowledged-writes": 0 }]);
-    let in_time = json!([{ "eventually": "slots-covered", "within": "2400ms", "of": "main" }]);
-    let failures = [
-        // The restart races with the failover, so most seeds lose nothing.
-        (json!({ "id": "main", "at": "4s", "crash": "n1", "for": "1500ms" }), &no_loss),
-        (json!({ "id": "main", "at": "4s", "partition": [["n1", "app"], ["*"]], "for": "4s" }), &no_loss),
-        (json!({ "id": "main", "at": "4s", "crash": "n1" }), &in_time),
+    let kinds = [
+        // The restart races with the failover, so many seeds lose nothing.
+        (json!({ "crash": "n1", "for": "1500ms" }), no_loss.clone()),
+        (json!({ "partition": [["n1", "app"], ["*"]], "for": "4s" }), no_loss),
+        (
+            json!({ "crash": "n1" }),
+            json!([{ "eventually": "slots-covered", "within": "2400ms", "of": "main" }]),
+        ),
+        (json!({ "pause": "n1", "for": "4s" }), json!([{ "availability": "97%" }])),
+        (json!({ "crash": "n1" }), json!([{ "answered": { "at-least": 190 } }])),
+        (json!({ "pause": "n1", "for": "4s" }), json!([{ "never": "promoted" }])),
     ];
     let mut dice = ChaCha8Rng::seed_from_u64(1);
-    let mut lucky_faults = 0;
-    for (main, expect) in failures {
-        let mut explained = 0;
-        for seed in 1..=200 {
+    let mut failures = Vec::new();
+    for (mut main, expect) in kinds {
+        main["id"] = json!("main");
+        main["at"] = json!("4s");
+        let scenarios = (1..=200).map(|seed| {
             let mut timeline =
                 Vec::from_iter(["idle-a", "idle-b", "idle-c"].map(|id| harmless_fault(id, &mut dice)));
             timeline.push(main.clone());
             let mut scenario = with_timeline(timeline.into());
             scenario["expect"] = expect.clone();
             scenario["seed"] = json!(seed);
-            let scenario = scenario.to_string();
-            if !matches!(run_text(&scenario, &["-q"]).code, 1 | 3) {
-                continue;
-            }
-            let answer = object(&rcsim_reading(&scenario, &["explain", "-", "-q", "--format", "json"]));
-            assert_only_main_is_blamed(&answer, &scenario);
-            let hasty = explain(&scenario, &["-q", "--reruns", "5"]);
-            lucky_faults +=
-                hasty.lines().filter(|line| line.contains("not confirmed") && line.contains("idle")).count();
-            explained += 1;
-            if explained == 6 {
-                break;
-            }
+            scenario["until"] = json!("10s");
+            scenario
+        });
+        let failing = Vec::from_iter(scenarios.filter(fails).take(count));
+        assert_eq!(failing.len(), count, "{main} {expect}");
+        failures.extend(failing);
+    }
+    failures
+}
+
+fn fails(scenario: &Value) -> bool {
+    let ended = run_text(&scenario.to_string(), &["-q"]);
+    assert_ne!(ended.code, 2, "{}", ended.stderr);
+    matches!(ended.code, 1 | 3)
+}
+
+#[test]
+#[ignore = "slow"]
+fn harmless_faults_on_other_shards_are_never_named_as_causes() {
+    for scenario in generated_failures(3) {
+        assert_cause(&scenario, &["main"]);
+    }
+}
+
+/// The scenario in which some entries never act. They stay in the timeline, because a deadline may refer to them.
+fn without_faults(scenario: &Value, is_meant: &dyn Fn(&Value) -> bool) -> Value {
+    let mut healthy = scenario.clone();
+    healthy.as_object_mut().expect("an object").remove("x-rcsim-checksum");
+    for entry in healthy["timeline"].as_array_mut().expect("a timeline") {
+        entry["must-fire"] = json!(false);
+        if is_meant(entry) {
+            entry.as_object_mut().expect("an object").remove("at");
+            entry["when"] = json!({ "event": "promoted", "nth": 1_000 });
         }
-        assert_eq!(explained, 6, "{main}");
     }
-    assert!(lucky_faults > 0, "with one seed alone, some harmless fault must seem to matter");
+    healthy
 }
 
-fn assert_only_main_is_blamed(answer: &Value, scenario: &str) {
-    let remarks = answer["remarks"].as_array().expect("remarks").iter().filter_map(Value::as_str);
-    let causes = Vec::from_iter(remarks.filter(|remark| remark.starts_with("cause:"))).join("\n");
-    assert!(causes.contains("[main") && !causes.contains("idle"), "{causes}\n{scenario}");
-    assert!(!answer["steps"].to_string().contains("idle"), "{answer:#}\n{scenario}");
-    for experiment in answer["experiments"].as_array().expect("experiments") {
-        let is_blamed = experiment["harm"] == "gone" || experiment["harm"] == "smaller";
-        assert!(
-            !is_blamed || !experiment["without"].to_string().contains("idle"),
-            "{experiment}\n{scenario}"
-        );
+#[test]
+#[ignore = "slow"]
+fn a_shrunk_scenario_fails_with_its_faults_and_passes_without_them() {
+    for scenario in generated_failures(2) {
+        let small = object(&rcsim_reading(&scenario.to_string(), &["shrink", "-", "-q"]));
+        assert!(fails(&small), "{small:#}");
+        let healthy = run_text(&without_faults(&small, &|_| true).to_string(), &["-q"]);
+        // A deadline that counts from the fault never begins.
+        let code = if small["expect"][0]["of"].is_null() { 0 } else { 5 };
+        assert_eq!(healthy.code, code, "{small:#}\n{}{}", healthy.stdout, healthy.stderr);
     }
 }
 
 #[test]
 #[ignore = "slow"]
-fn refused_votes_and_a_missing_replica_lead_back_to_their_entries() {
-    let forget = json!({ "node": ["n2", "n3"], "argv": ["CLUSTER", "FORGET", "id-of:n1"] });
-    let forgotten = with_timeline(json!([
-        { "at": "2s", "crash": "n1" },
-        { "when": { "event": "fail", "about": "n1" }, "command": forget },
+fn a_shrunk_scenario_needs_each_fault_of_the_cause() {
+    let scenario = with_deadline(json!([
+        { "id": "dies", "at": "5s", "power-off": "n1" },
+        { "at": "5500ms", "crash": "n4", "for": "500ms" },
     ]));
-    let answer = explain(&forgotten.to_string(), &["--reruns", "0"]);
+    let shrink = rcsim_reading(&scenario.to_string(), &["shrink", "-", "--finding", "expect-1-late"]);
+    assert!(shrink.stderr.contains("it needs each of its faults"), "{}", shrink.stderr);
+    let small = object(&shrink);
     assert!(
-        cause(&answer).contains("got CLUSTER FORGET id-of:n1 [command-1]; n4 was refused votes"),
-        "{answer}"
+        fails(&small) && !fails(&without_faults(&small, &|entry| !entry["crash"].is_null())),
+        "{small:#}"
     );
-    let reset = json!({ "at": "1s", "command": { "node": "n4", "argv": ["CLUSTER", "RESET"] } });
-    let wiped = json!({ "at": "1s", "rollout": ["n4"], "disk": "empty", "ready": "started", "away": "1s" });
-    for (entry, how) in [(reset, "had been reset"), (wiped, "had come back empty")] {
-        let mut scenario = with_timeline(json!([entry, { "at": "4s", "crash": "n1" }]));
-        scenario["cluster"]["settings"]["appendonly"] = json!("yes");
-        let answer = explain(&scenario.to_string(), &["--reruns", "0"]);
-        assert!(cause(&answer).contains(&format!("n1 had no replica; its replica n4 {how}")), "{answer}");
-    }
 }
 
 #[test]
 #[ignore = "slow"]
-fn the_first_sentence_has_an_entry_that_only_reruns_find() {
-    let ban = json!({ "node": "n4", "argv": ["CONFIG", "SET", "cluster-replica-no-failover", "yes"] });
-    let mut scenario = with_timeline(json!([{ "at": "1s", "command": ban }, { "at": "2s", "crash": "n1" }]));
-    scenario["clients"] = json!([]);
-    scenario["until"] = json!("20s");
-    let scenario = scenario.to_string();
-    assert!(!cause(&explain(&scenario, &["--reruns", "0"])).contains("command-1"));
-    let answer = explain(&scenario, &[]);
-    assert!(cause(&answer).contains("no-failover yes [command-1]; n1 was killed [crash-1]"), "{answer}");
+fn shrinking_keeps_the_replica_that_copies_its_empty_master_unless_any_cause_will_do() {
+    let kept = rcsim_reading(RANDOM_FAULTS, &["shrink", "-", "--seed", "7"]);
+    assert!(kept.stderr.contains("after:  2 timeline entries, 1 client, 2 nodes"), "{}", kept.stderr);
+    let any = rcsim_reading(RANDOM_FAULTS, &["shrink", "-", "--seed", "7", "--any-mechanism"]);
+    assert!(any.stderr.contains("1 client, 1 node,"), "{}", any.stderr);
 }
 
 #[test]
 #[ignore = "slow"]
-fn a_cause_says_how_many_of_the_lost_writes_it_explains() {
-    let flush = json!({ "at": "4s", "sh": "for n in n1 n2 n3; do redis-cli -h $n flushall; done" });
-    let answer = explain(&with_timeline(json!([flush])).to_string(), &["-q"]);
+fn shrinking_keeps_a_slow_failover_instead_of_a_master_without_replica() {
+    let mut scenario = with_timeline(json!([{ "at": "2s", "crash": "n1" }]));
+    scenario["expect"] = json!([{ "eventually": "slots-covered", "within": "1s", "of": "crash" }]);
+    let small = rcsim_reading(&scenario.to_string(), &["shrink", "-"]);
+    assert!(words(&run_text(&small.stdout, &[]).row("how")).contains("took over"), "{}", small.stdout);
+}
+
+#[test]
+fn a_plan_has_its_seed() {
+    let plan = rcsim_reading(RANDOM_FAULTS, &["plan", "-", "--seed", "3"]).stdout;
+    let fingerprint = |scenario: &str, seed: &[&str]| {
+        object(&run_text(scenario, &[&["-q", "--format", "json"], seed].concat()))["fingerprint"].clone()
+    };
+    assert_eq!(fingerprint(&plan, &[]), fingerprint(RANDOM_FAULTS, &["--seed", "3"]));
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_sweep_says_what_sets_its_groups_apart_and_has_the_cause_of_its_seed() {
+    let ended = rcsim_reading(RANDOM_FAULTS, &["explore", "-", "--seeds", "10"]);
+    let text = words(&ended.stdout);
+    assert!(text.contains("; the first because the master that held the write restarted"), "{text}");
     assert!(
-        cause(&answer).contains("deleted the keys of n1, n2 and n3") && !answer.contains("explains"),
-        "{answer}"
+        ended.row("cause").starts_with("in seed ") && ended.row("tested").starts_with("with only"),
+        "{text}"
     );
-    let two =
-        json!([{ "at": "2s", "crash": "n1", "for": "100ms" }, { "at": "7s", "crash": "n2", "for": "100ms" }]);
-    let answer = explain(&with_timeline(two).to_string(), &["-q"]);
-    assert!(cause(&answer).contains("; this explains "), "{answer}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn advice_has_all_that_must_change_and_nothing_that_is_in_force() {
+    let cut = json!({ "at": "3s", "partition": [["n1", "app"], ["*"]], "for": "5s" });
+    let scenario = with_timeline(json!([cut])).to_string();
+    let advice = |options: &[&str]| {
+        let report = object(&run_text(&scenario, &[&["--format", "json"], options].concat()));
+        report["answer"]["advice"][0]["set"].clone()
+    };
+    assert_eq!(advice(&[]), json!(["clients.app.wait.replicas=1", "expect.0.confirmed-by=1"]));
+    let wait = ["--set", "clients.app.wait.replicas=1"];
+    assert_eq!(advice(&wait), json!(["expect.0.confirmed-by=1"]));
+    assert_eq!(run_text(&scenario, &[&wait[..], &["--set", "expect.0.confirmed-by=1"]].concat()).code, 0);
 }
 
 #[test]
@@ -177,136 +367,28 @@ fn slots_of_a_node_that_lost_its_id_are_still_listed() {
 
 #[test]
 #[ignore = "slow"]
-fn a_long_fork_is_compared_with_the_node_timeout() {
-    let mut scenario =
-        with_timeline(json!([{ "at": "2s", "command": { "node": "n1", "argv": ["BGSAVE"] } }]));
-    scenario["data"] = json!({ "bytes": "90GB", "keys": 1000 });
-    let answer = explain(&scenario.to_string(), &["-q"]);
-    assert!(answer.contains("in a fork, longer than the node timeout (cluster-node-timeout 1s)"), "{answer}");
+fn an_outage_that_outlasts_its_failover_is_not_said_to_end_with_it() {
+    let reshard = "--cluster reshard n1:6379 --cluster-from {id-of:n1} --cluster-to {id-of:n2} --cluster-slots 1 --cluster-yes";
+    let scenario = json!({
+        "name": "x",
+        "cluster": { "masters": 6, "replicas": 2, "settings": { "cluster-node-timeout": "5s", "appendonly": "yes" } },
+        "timeline": [
+            { "at": "1s", "command": { "node": "n1", "argv": ["SET", "{06S}a", "1"] } },
+            { "at": "5s", "cli": reshard },
+            { "when": { "event": "keys-migrated" }, "crash": "n1", "for": "12s" },
+            { "at": "32s", "cli": "--cluster fix n3:6379 --cluster-replace --cluster-yes", "as": "fixer" },
+        ],
+        "until": "40s",
+    });
+    let row = words(&run_text(&scenario.to_string(), &["-v"]).row("down"));
+    assert!(row.contains("until n13 took over; slot") && row.contains("to T+32."), "{row}");
 }
 
 #[test]
-#[ignore = "slow"]
-fn slow_requests_mention_the_master_that_forking_peers_took_down() {
-    let mut scenario =
-        with_timeline(json!([{ "at": "2s", "command": { "node": ["n1", "n2"], "argv": ["BGSAVE"] } }]));
-    scenario["cluster"] =
-        json!({ "replicas": 0, "settings": { "cluster-node-timeout": "300ms", "save": "" } });
-    scenario["data"] = json!({ "bytes": "18GB", "keys": 1000 });
-    let answer = explain(&scenario.to_string(), &["--reruns", "0"]);
-    assert!(answer.contains("n3 answered CLUSTERDOWN, because it reached 1 of the 2 masters"), "{answer}");
-    assert!(answer.contains("longer than the node timeout (cluster-node-timeout 300ms)"), "{answer}");
-}
-
-#[test]
-#[ignore = "slow"]
-fn shrinking_keeps_the_replica_that_copies_its_empty_master_or_says_that_it_is_gone() {
-    let kept = rcsim_reading(RANDOM_FAULTS, &["shrink", "-", "--seed", "7"]);
-    assert!(kept.stderr.contains("after:  2 timeline entries, 1 client, 2 nodes"), "{}", kept.stderr);
-    assert!(!kept.stderr.contains('#') && !kept.stderr.contains("warning"), "{}", kept.stderr);
-    assert!(cause(&explain(&kept.stdout, &[])).contains("its replica n2 then dropped its own data"));
-    let any = rcsim_reading(RANDOM_FAULTS, &["shrink", "-", "--seed", "7", "--any-mechanism", "-q"]);
-    assert!(any.stderr.contains("the mechanism has changed"), "{}", any.stderr);
-    let alone = explain(&any.stdout, &[]);
-    assert!(cause(&alone).contains("came back empty") && !cause(&alone).contains("failover"), "{alone}");
-}
-
-#[test]
-#[ignore = "slow"]
-fn shrinking_keeps_a_slow_failover_instead_of_a_master_without_replica() {
-    let mut scenario = with_timeline(json!([{ "at": "2s", "crash": "n1" }]));
-    scenario["expect"] = json!([{ "eventually": "slots-covered", "within": "1s", "of": "crash" }]);
-    let small = rcsim_reading(&scenario.to_string(), &["shrink", "-"]);
-    assert!(cause(&explain(&small.stdout, &[])).contains("took over"), "{}", small.stdout);
-}
-
-#[test]
-#[ignore = "slow"]
-fn a_failed_disk_is_part_of_the_cause_of_a_loss_and_a_second_loss_has_its_own() {
-    let mut scenario = with_timeline(json!([
-        { "at": "1s", "disk": { "node": "n1", "fsync": "lie" } },
-        { "at": "8s", "disk": { "node": "n2", "fsync": "lie" } },
-        { "at": "5s", "power-off": "n1", "for": "100ms" },
-        { "at": "11s", "power-off": "n2", "for": "100ms" },
-    ]));
-    scenario["cluster"] = json!({ "replicas": 0, "settings": { "appendonly": "yes" } });
-    scenario["clients"][0]["rate"] = json!("100/s");
-    scenario["until"] = json!("16s");
-    let row = run_text(&scenario.to_string(), &[]).row("cause");
-    assert!(row.contains("n1 had a faulty disk [disk-1: fsync lie]; n1 lost power"), "{row}");
-    assert!(row.contains("n2 lost power") && row.matches("this explains").count() == 2, "{row}");
-}
-
-#[test]
-#[ignore = "slow"]
-fn missed_availability_leads_to_the_fault_that_cost_the_most_requests() {
-    let mut scenario = with_timeline(json!([
-        { "at": "1s", "crash": "n4" },
-        { "at": "3s", "pause": "n2", "for": "700ms" },
-        { "at": "5s", "crash": "n3" },
-    ]));
-    scenario["clients"][0]["timeout"] = json!("100ms");
-    scenario["expect"] = json!([{ "availability": "99%" }]);
-    let row = run_text(&scenario.to_string(), &[]).row("cause");
-    assert!(
-        row.starts_with("n3 was killed") && row.contains("unserved requests were due from T+05"),
-        "{row}"
-    );
-}
-
-#[test]
-#[ignore = "slow"]
-fn stale_reads_lead_to_the_fault_that_held_up_replication() {
-    let mut scenario = with_timeline(json!([
-        { "at": "1s", "cut": { "from": "n5", "to": "n2" }, "for": "5s" },
-        { "at": "2s", "cut": { "from": "n1", "to": "n4" }, "for": "3s" },
-    ]));
-    scenario["clients"] = json!([{ "name": "app", "rate": "40/s", "keys": 10, "reads-from": "replica" }]);
-    scenario["expect"] = json!([{ "stale-reads": 0 }]);
-    let row = run_text(&scenario.to_string(), &[]).row("cause");
-    assert!(row.contains("[cut-2: for 3s]; n4 answered"), "{row}");
-}
-
-#[test]
-#[ignore = "slow"]
-fn a_longer_fault_of_a_replica_that_nobody_reads_from_is_not_the_cause_of_stale_reads() {
-    let mut scenario = with_timeline(json!([
-        { "at": "1s", "partition": [["n5"], ["n1", "n2", "n3", "n4", "n6", "app"]], "for": "5s" },
-        { "at": "9s", "cut": { "from": "n1", "to": "n4" }, "for": "2s" },
-    ]));
-    scenario["clients"] = json!([{ "name": "app", "rate": "40/s", "keys": 10, "reads-from": "replica" }]);
-    scenario["expect"] = json!([{ "stale-reads": 0 }]);
-    scenario["until"] = json!("12s");
-    let row = run_text(&scenario.to_string(), &[]).row("cause");
-    assert!(row.contains("[cut-1: for 2s]; n4 answered") && !row.contains("partition-1"), "{row}");
-}
-
-#[test]
-#[ignore = "slow"]
-fn several_short_refusals_outweigh_one_longer_refusal_for_another_reason() {
-    let mut scenario = with_timeline(json!([
-        { "at": "1s", "crash": "n5", "for": "3s" },
-        { "at": "2s", "disk": { "node": "n1", "full": true }, "for": "5s" },
-        { "at": "4s", "crash": "n6", "for": "3s" },
-        { "at": "8s", "crash": "n4", "for": "3s" },
-    ]));
-    scenario["cluster"]["settings"] = json!({ "appendonly": "yes", "min-replicas-to-write": 1 });
-    scenario["expect"] = json!([{ "availability": "99%" }]);
-    scenario["until"] = json!("14s");
-    let row = run_text(&scenario.to_string(), &[]).row("cause");
-    let (first, second) = row.split_once("the longest of 3 such refusals").expect(&row);
-    assert!(first.contains("NOREPLICAS") && second.contains("MISCONF"), "{row}");
-}
-
-#[test]
-#[ignore = "slow"]
-fn a_manual_failover_that_its_master_never_heard_of_is_not_said_to_have_lagged() {
-    let scenario = with_timeline(json!([
-        { "at": "1s", "cut": { "from": "n4", "to": "n1" }, "for": "7s" },
-        { "at": "1100ms", "failover": "n4" },
-    ]));
-    let answer = explain(&scenario.to_string(), &[]);
-    assert!(answer.contains("n1 did not pause its clients") && !answer.contains("catch up"), "{answer}");
+fn a_combined_line_does_not_come_before_the_restart_of_one_of_its_nodes() {
+    let timeline = json!([{ "at": "2s", "crash": "n1", "for": "100ms" }, { "at": "2100ms", "crash": "n2", "for": "100ms" }]);
+    let story = words(&run_text(&with_timeline(timeline).to_string(), &["-v"]).stdout);
+    assert!(story.contains("n2 is up") && !story.contains("n1 n2 are up"), "{story}");
 }
 
 #[test]
@@ -322,23 +404,6 @@ fn an_expired_failure_report_is_not_among_the_steps_to_a_failover() {
         ],
         "until": "20s",
     });
-    let answer = explain(&scenario.to_string(), &["--event", "promoted"]);
+    let answer = rcsim_reading(&scenario.to_string(), &["explain", "-", "--event", "promoted"]).stdout;
     assert!(answer.contains("crash-2") && !answer.contains("n2 suspects"), "{answer}");
-}
-
-#[test]
-#[ignore = "slow"]
-fn a_cluster_in_a_loop_of_restarts_is_not_said_to_have_converged() {
-    let mut scenario = with_timeline(json!([{ "at": "2s", "pause": ["n1", "n2"], "for": "6s" }]));
-    scenario["cluster"]["liveness-probe"] = json!({ "check": "cluster-ok", "every": "500ms", "failures": 2 });
-    scenario["expect"] = json!([{ "eventually": "converged", "within": "1s", "of": "pause" }]);
-    scenario["until"] = json!("60s");
-    let ended = run_text(&scenario.to_string(), &[]);
-    assert!(!ended.stdout.contains("until the views agreed"), "{}", ended.stdout);
-    let row = ended.row("cause");
-    assert!(
-        row.starts_with("not known for the failure itself; of the outage: ")
-            && row.contains("liveness probe"),
-        "{row}"
-    );
 }

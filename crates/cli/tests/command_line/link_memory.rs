@@ -87,5 +87,5 @@ fn info_the_report_and_the_explanation_show_the_queue() {
         ended.stdout
     );
     let explained = rcsim_reading(&scenario, &["explain", "-", "--reruns", "0"]).stdout;
-    assert!(explained.contains("for n5 (cluster-link-sendbuf-limit 0); n5 was paused"), "{explained}");
+    assert!(explained.contains("with the longest queue for n5"), "{explained}");
 }

@@ -96,8 +96,9 @@ fn a_failing_seed_has_its_cause_and_each_fact_once() {
     assert_eq!(report.matches("80 acknowledged").count(), 1, "{report}");
     assert_matches(report, r"(?s)n3 +is killed.*suspects that n3.*n3 +is restarted.*n6 +replicates from n3");
     assert!(!report.contains("nemesis-1") && report.contains("4 other faults are not shown"), "{report}");
-    assert_matches(&ended.row("cause"), "n3 came back empty.*before any failover; its replica n6");
-    assert!(ended.row("what helps").starts_with("--set appendonly=yes: lost "), "{report}");
+    assert_matches(&ended.row("cause"), r"^n3 is killed .*\[nemesis-5-crash\], and restarted \S+ later$");
+    assert_matches(&ended.row("how"), "n3 came back empty.*its replica n6");
+    assert!(ended.row("what helps").starts_with("--set appendonly=yes: this run then loses "), "{report}");
     let whole = run_text(RANDOM_FAULTS, &["--seed", "7", "-v"]).stdout;
     for section in ["findings", "expectations", "failovers", "clients", "lost writes", "cost of each fault"] {
         assert!(whole.contains(&format!("\n{section}\n")), "no {section} in\n{whole}");
@@ -221,11 +222,7 @@ fn a_run_that_leaves_a_dead_shard_says_so() {
     scenario["cluster"]["masters"] = json!(1);
     let ended = run_text(&scenario.to_string(), &[]);
     assert_matches(verdict(&ended), "inconclusive .*: slots are still down at the end");
-    assert!(
-        ended.row("cause").ends_with("only masters vote, and n1 was the only master"),
-        "{}",
-        ended.stdout
-    );
+    assert!(ended.row("how").ends_with("only masters vote, and n1 was the only master"), "{}", ended.stdout);
     let sweep = rcsim_reading(&scenario.to_string(), &["explore", "-", "--seeds", "3"]);
     assert_matches(verdict(&sweep), "3 of 3 seeds were inconclusive");
 }

@@ -149,12 +149,12 @@ fn without_a_finding_explain_explains_the_lost_writes() {
     let answer = explain(ISOLATED, &[]);
     assert_eq!(answer, explain(ISOLATED, &["--lost-writes"]));
     let expected = [
-        "acknowledged writes were lost\n  cause: a partition cut n2",
-        "n2 still took writes",
+        "acknowledged writes were lost\n  cause: the network is partitioned between [n2, app]",
+        "n5 took over from n2",
         "n2 acknowledged",
         "n5 replaced n2 at",
         "n2 did not notice until",
-        "this does not happen without partition-1",
+        "without it, in none",
         "the network is partitioned",
         "full sync finished",
     ];

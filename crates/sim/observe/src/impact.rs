@@ -4,6 +4,7 @@
 
 mod advice;
 mod aftermath;
+mod causes;
 mod lost_keys;
 
 use std::hash::{Hash, Hasher};
@@ -13,10 +14,11 @@ use rcsim_protocol::SlotSet;
 
 use crate::assumption::TestedAssumption;
 use crate::record::Place;
-pub use advice::{TrialCost, TriedChange};
+pub use advice::{FurtherTrials, TrialCost, TriedChange};
 pub use aftermath::{
     Evictions, FailedOperation, FailingClient, OpenSlot, OperationFailure, Repair, RepairStep,
 };
+pub use causes::{Executed, Factor, HarmKind, Odds, SearchOutcome, TestedHarm};
 pub use lost_keys::{DataLoss, KeyCount};
 
 /// A request that is served later than this counts as slow, in ns.
@@ -79,6 +81,8 @@ pub struct Impact {
     pub repairs: Option<Vec<Repair>>,
     /// The changes that were tried against its losses, the least loss first; `None` if none was tried.
     pub advice: Option<Vec<TriedChange>>,
+    /// The harms for which the run has not passed, the gravest first, if their causes were searched for.
+    pub causes: Vec<TestedHarm>,
 }
 
 impl Impact {
@@ -297,6 +301,11 @@ pub enum DownCause {
 }
 
 impl DownCause {
+    /// Whether the other nodes can notice it, and replace the master.
+    pub const fn calls_for_failover(self) -> bool {
+        matches!(self, DownCause::ProcessDown | DownCause::Paused | DownCause::Blocked | DownCause::CutOff)
+    }
+
     /// The word in JSON.
     pub const fn word(self) -> &'static str {
         match self {

@@ -38,7 +38,14 @@ fn in_words(change: &TriedChange, run: &Summary) -> Vec<String> {
             vec![format!("not judged: {}: the run ended in an outage, or before all faults", options(change))]
         }
         Some(with) if change.helps() => vec![to_do(change), format!("    {}", gain(change, with, run))],
-        Some(with) => vec![format!("little or no help: {}: {}", options(change), losses(change, with))],
+        Some(with) => {
+            let others = if change.further.is_some() { ", but other seeds gain little" } else { "" };
+            vec![format!(
+                "little or no help: {}: this run then {}{others}",
+                options(change),
+                losses(change, with)
+            )]
+        }
     }
 }
 
@@ -65,13 +72,15 @@ fn gain(change: &TriedChange, with: TrialCost, run: &Summary) -> String {
             with_commas(without.not_served)
         ),
     };
-    let doubt = if change.seeds == 1 { " with this seed alone, which may be luck" } else { "" };
-    format!("{}{doubt}; {price}", losses(change, with))
+    let others = match change.confirmation() {
+        Some(further) => format!("it also helps in {}", counted(further.seeds as usize, "other seed")),
+        None => "no other seed confirms that, so it may be luck".to_owned(),
+    };
+    format!("this run then {}, and has {price}; {others}", losses(change, with))
 }
 
 fn losses(change: &TriedChange, with: TrialCost) -> String {
     let without = change.without;
-    let seeds = if change.seeds > 1 { format!(" in {} seeds", change.seeds) } else { String::new() };
     let figures =
         [("key", with.lost_keys, without.lost_keys), ("write", with.lost_writes, without.lost_writes)];
     let losses: Vec<String> = figures
@@ -81,7 +90,7 @@ fn losses(change: &TriedChange, with: TrialCost) -> String {
             format!("{} instead of {}", counted_with_commas(with, noun), with_commas(without))
         })
         .collect();
-    format!("lost {}{seeds}", losses.join(", and "))
+    format!("loses {}", losses.join(", and "))
 }
 
 fn options(change: &TriedChange) -> String {
@@ -111,9 +120,10 @@ pub fn json(run: &Summary) -> Value {
             "set": change.overrides.iter().map(|(path, value)| format!("{path}={value}")).collect::<Value>(),
             "wait_replicas": change.awaited_replicas,
             "helps": change.helps(),
-            "seeds": change.seeds,
+            "seeds": 1,
             "with": change.with.map(cost),
             "without": cost(change.without),
+            "further": change.further.map(|it| json!({ "seeds": it.seeds, "with": cost(it.with), "without": cost(it.without) })),
         })
     };
     run.impact.advice.as_ref().map(|all| all.iter().map(change).collect::<Value>()).into()

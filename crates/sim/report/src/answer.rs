@@ -41,7 +41,7 @@ use crate::paint::{Paint, Style};
 use crate::time::{length, rounded, second_digits, stamp};
 use crate::unjudged::UnjudgedGroup;
 use crate::verdict::{self, Membership};
-pub use downtime::{DEGRADED_LINKS, TimeDown, has_degraded_links};
+pub use downtime::{DEGRADED_LINKS, TimeDown, has_degraded_links, shard_in_words};
 pub(crate) use faults::fault_table;
 pub use faults::outcome_in_words;
 pub use json::to_json;

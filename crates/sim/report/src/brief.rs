@@ -3,14 +3,13 @@
 //!
 //! | Module | Contents |
 //! |---|---|
-//! | `explained` | what the report needs of an explanation |
 //! | `story` | the events, cut to the room that the rest leaves |
-//! | `findings` | the rows for findings and their cause |
+//! | `findings` | the rows for findings |
 
-mod explained;
 mod findings;
 mod story;
 
+use rcsim_observe::impact::{HarmKind, SearchOutcome};
 use rcsim_observe::{Summary, Verdict};
 
 use crate::answer::{self, AnswerRow, Told};
@@ -21,8 +20,7 @@ use crate::paint::{Paint, Plain, Style};
 use crate::secrets::Secrets;
 use crate::time::rounded;
 use crate::verdict::{VerdictText, lost_writes_in_words};
-use crate::{advice, applications, binaries, failed_application, programs};
-pub use explained::{Explained, Topic};
+use crate::{advice, applications, binaries, causes, failed_application, programs};
 use story::Excerpt;
 
 /// The size of the screen for which reports are cut. A report says the same at any other width.
@@ -58,10 +56,6 @@ pub struct Brief<'a> {
     pub about: &'a RunInfo,
     /// The first line, with the scenario, the seed and the cluster.
     pub heading: &'a str,
-    /// The explanation of its failure or its worst harm, if there is one.
-    pub explanation: Option<&'a Explained>,
-    /// Whether the explanation is about another harm, because the cause of the failure is unknown.
-    pub is_indirect: bool,
 }
 
 impl Brief<'_> {
@@ -74,7 +68,7 @@ impl Brief<'_> {
         };
         let cut = CUTS.into_iter().find(|cut| room_beside(*cut) >= USUAL_STORY).unwrap_or(DEEPEST_CUT);
         let room = room_beside(cut).max(SHORTEST_STORY);
-        let story = Excerpt::of(self.run, self.explanation, room).text(self.run, width, paint);
+        let story = Excerpt::of(self.run, room).text(self.run, width, paint);
         let text = joined(self.sections(story, cut, width, paint));
         // The command must stay as it was typed.
         Secrets::of(self.run).masked(&text) + &in_line(&self.about.reproduction) + "\n"
@@ -100,25 +94,29 @@ impl Brief<'_> {
         let run = self.run;
         let text = VerdictText::of(run);
         let sentence = text.short_sentence(run);
-        let mut cause = findings::cause(run, self.explanation);
-        let explained = cause.as_ref().and(self.explanation).and_then(|it| it.topic.as_ref());
-        if let (true, Some(row), Some(topic)) = (self.is_indirect, &mut cause, explained) {
-            row.lines[0].insert_str(0, &format!("not known for the failure itself; of {}: ", topic.words()));
-            row.lines.extend(findings::cause_of_lasting_weakness(run));
+        let harms = &run.impact.causes;
+        let mut cause = causes::rows(run, harms, false);
+        if cause.is_empty() {
+            cause.extend(findings::weakness(run));
         }
+        let told_harms = || harms.iter().filter(|it| !it.how.is_empty()).map(|it| &it.kind);
+        let lost = |kind: &HarmKind| if let HarmKind::LostWrites { count, .. } = kind { *count } else { 0 };
         let is_said = |clause: Option<String>| clause.is_some_and(|clause| sentence.contains(&clause));
         let told = Told {
             loss_count: is_said(lost_writes_in_words(run.losses.len() as u64)),
             key_count: is_said(answer::lost_data_clause(run.impact.lost_data())),
-            loss_cause: explained == Some(&Topic::LostWrites),
-            outage_cause: explained == Some(&Topic::Outage),
+            loss_cause: told_harms().map(lost).sum::<u64>() >= run.losses.len().max(1) as u64,
+            outage_cause: told_harms().any(|it| matches!(it, HarmKind::Outage { .. })),
             final_state: run.verdict == Verdict::Passed && crate::ending::remarks(run).headline.is_some(),
         };
-        let first = [findings::invariants(run, &self.about.binaries), findings::further_misses(run), cause];
-        let mut rows = Vec::from_iter(first.into_iter().flatten());
+        let first = [findings::invariants(run, &self.about.binaries), findings::further_misses(run)];
+        let mut rows = Vec::from_iter(first.into_iter().flatten().chain(cause));
         rows.extend(answer::short_rows(run, told).into_iter().map(|row| row.shortened(cut.details)));
         if let Some(best) = advice::best(run) {
-            let is_about_failure = run.verdict == Verdict::Passed || told.loss_cause;
+            let is_loss =
+                |kind: &HarmKind| matches!(kind, HarmKind::LostWrites { .. } | HarmKind::LostKeys { .. });
+            let is_about_failure =
+                run.verdict == Verdict::Passed || harms.first().is_some_and(|it| is_loss(&it.kind));
             let line = if is_about_failure { best } else { format!("against the loss alone, {best}") };
             rows.push(AnswerRow::new("what helps", Style::Heading, line));
         }
@@ -131,12 +129,17 @@ impl Brief<'_> {
         let run = self.run;
         let text = VerdictText::of(run).with_binaries(&self.about.binaries).without_explain_steps();
         let mut lines = [text.idle_faults.clone(), text.next_steps(run)].concat();
-        let more = match self.explanation {
-            Some(_) => "next: -v tells the whole story, and `rcsim explain` tests the cause with reruns",
-            None if needs_explanation(run) => {
-                "next: -v tells the whole story, and `rcsim explain` looks for the cause"
+        let harms = &run.impact.causes;
+        let is_open = harms.is_empty()
+            || harms
+                .iter()
+                .any(|it| matches!(it.outcome, SearchOutcome::NotTried | SearchOutcome::OutOfBudget));
+        let more = match needs_explanation(run) && is_open {
+            true if harms.iter().any(|it| it.has_cause()) => {
+                "next: -v tells the whole story, and `rcsim explain` looks for further causes"
             }
-            None => "next: -v tells the whole story, with the nodes at the end",
+            true => "next: -v tells the whole story, and `rcsim explain` looks for the cause",
+            false => "next: -v tells the whole story, with the nodes at the end",
         };
         lines.push(more.to_owned());
         lines.extend(applications::inputs(run));
@@ -152,7 +155,7 @@ pub fn height(text: &str) -> usize {
 }
 
 /// Whether a run has failed, or has harmed its users in a way that the verdict line names.
-pub fn needs_explanation(run: &Summary) -> bool {
+fn needs_explanation(run: &Summary) -> bool {
     !run.findings.is_empty()
         || !run.losses.is_empty()
         || !run.impact.data_losses.is_empty()
@@ -161,7 +164,7 @@ pub fn needs_explanation(run: &Summary) -> bool {
 
 /// The main failover of a run and its verdict, for a newcomer, in at most `room` lines of the standard width.
 pub fn introduction(run: &Summary, room: usize, width: usize, paint: &dyn Paint) -> String {
-    let brief = Brief { run, about: &RunInfo::default(), heading: "", explanation: None, is_indirect: false };
+    let brief = Brief { run, about: &RunInfo::default(), heading: "" };
     let story_room = room.saturating_sub(brief.verdict(CUTS[0], SCREEN_WIDTH, &Plain).len() + 1);
     let story = Excerpt::of_main_failover(run, story_room).map(|story| story.text(run, width, paint));
     joined(vec![story.unwrap_or_default(), brief.verdict(CUTS[0], width, paint)])

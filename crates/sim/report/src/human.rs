@@ -381,7 +381,9 @@ impl RunReport<'_> {
     fn answer(&self, text: &VerdictText) -> Vec<String> {
         let reason = text.short_sentence(self.summary);
         let line = format!("{} {}", self.paint.paint(text.style(), &text.head()), text.tail(&reason));
-        let rows = answer::lines(&answer::rows(self.summary, self.has_details()), self.width, self.paint);
+        let mut rows = crate::causes::rows(self.summary, &self.summary.impact.causes, self.has_details());
+        rows.extend(answer::rows(self.summary, self.has_details()));
+        let rows = answer::lines(&rows, self.width, self.paint);
         [wrap_all([line], self.width), rows].concat()
     }
 

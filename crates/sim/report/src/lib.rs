@@ -64,6 +64,7 @@ pub mod binaries;
 pub mod blocks;
 pub mod brief;
 pub mod candidacy;
+pub mod causes;
 pub mod checks;
 mod client_failures;
 pub mod difference;

@@ -291,7 +291,9 @@ fn joined(lines: &mut [StoryLine], line: &StoryLine) -> bool {
     }
     // The node's line must not move in front of another kind of event at that node, which may be its cause.
     let is_barrier = |other: &StoryLine| {
-        other.sentence.verb != line.sentence.verb && other.who.iter().any(|name| line.who.contains(name))
+        let is_other_kind =
+            other.sentence.verb != line.sentence.verb || other.sentence.symbol == Symbol::Fault;
+        is_other_kind && other.who.iter().any(|name| line.who.contains(name))
     };
     let is_open = |other: &&mut StoryLine| other.at_ns + TOGETHER_NS >= line.at_ns && !is_barrier(other);
     let mut recent = lines.iter_mut().rev().take_while(is_open);

@@ -1,12 +1,13 @@
 //! Repeats a run that has lost writes or keys with one change at a time, so that a report advises only what has helped.
 //!
-//! Any change shifts the timing, so one run may be lucky. A change that helps is therefore repeated with further seeds.
+//! Any change shifts the timing, so one run may be lucky. A change that helps is therefore repeated with further seeds,
+//! on the cause of the loss if that is known, and else on all faults of the run.
 
 mod candidates;
 
 use std::cell::Cell;
 
-use rcsim_observe::impact::{DownCause, TrialCost, TriedChange};
+use rcsim_observe::impact::{DownCause, HarmKind, TestedHarm, TrialCost, TriedChange};
 use rcsim_observe::summary::{Summary, Verdict};
 use rcsim_protocol::{SharedSort, SlotSet};
 use rcsim_scenario::{Scenario, Span};
@@ -22,7 +23,9 @@ const EVENT_BUDGET: u64 = 10_000_000;
 const CONFIRMATION_BUDGET: u64 = 3_000_000;
 /// An event of a server binary costs as much as so many of the model.
 const BINARY_COST: u64 = 100;
-const FURTHER_SEEDS: u64 = 2;
+/// Further seeds are tried until so many have lost something without a change.
+const LOSING_SEEDS: usize = 2;
+const MOST_SEEDS: u64 = 6;
 /// A rollout that waits for each sync may not finish by `until`. It is tried again with so many times the time.
 const LONGER: u64 = 3;
 
@@ -38,7 +41,7 @@ pub fn try_advice(
     servers: &Servers,
     go_on: &dyn Fn() -> bool,
 ) {
-    let Some(without) = cost_of(run, None).filter(|cost| cost.lost_keys + cost.lost_writes > 0) else {
+    let Some(without) = cost_of(run, None).filter(|cost| cost.has_loss()) else {
         return;
     };
     let Some(scenario) = changed(&[]).filter(|it| !it.runs_programs() && !it.draws_everything()) else {
@@ -47,8 +50,10 @@ pub fn try_advice(
     let trials = Reruns { original: run, options, servers, go_on, events: Cell::new(0) };
     let mut tried: Vec<(Scenario, TriedChange)> = Vec::new();
     for Candidate { mut overrides, awaited_replicas } in candidates::for_losses(run, &scenario) {
+        // What is in force already is no advice.
+        overrides.retain(|it| changed(std::slice::from_ref(it)).is_none_or(|variant| variant != scenario));
         let attempt = |overrides: &[(String, String)], length: u64| {
-            let variant = changed(overrides).filter(|it| awaited_replicas.is_some() || *it != scenario)?;
+            let variant = changed(overrides).filter(|it| *it != scenario)?;
             trials.can_afford(length, EVENT_BUDGET).then(|| (trials.run(&variant, run.seed), variant))
         };
         let Some((mut trial, mut variant)) = attempt(&overrides, 1) else { continue };
@@ -65,12 +70,30 @@ pub fn try_advice(
         tried.push((variant, TriedChange::new(overrides, awaited_replicas, without, with)));
     }
     trials.events.set(0);
-    (1..=FURTHER_SEEDS)
-        .for_each(|step| _ = trials.confirm(&mut tried, &scenario, run.seed.wrapping_add(step)));
+    let mut plans = Vec::from_iter(tried.iter().map(|(variant, _)| with_same_cause(variant, &scenario, run)));
+    plans.insert(0, with_same_cause(&scenario, &scenario, run));
+    let costs =
+        (1..=MOST_SEEDS).map_while(|step| trials.confirm(&mut tried, &plans, run.seed.wrapping_add(step)));
+    costs.filter(|cost| cost.has_loss()).take(LOSING_SEEDS).for_each(drop);
     let mut advice: Vec<TriedChange> = tried.into_iter().map(|(_, change)| change).collect();
     advice.shared_sort_by_key(|change| (!change.helps(), change.with));
     if go_on() && !advice.is_empty() {
         run.impact.advice = Some(advice);
+    }
+}
+
+/// A variant of the run's scenario with the faults that the run has drawn, reduced to the cause of its loss if that is known.
+fn with_same_cause(variant: &Scenario, scenario: &Scenario, run: &Summary) -> Scenario {
+    let mut plan = crate::plan(variant, run.seed);
+    // The lengths of random faults depend on the node timeout.
+    plan.timeline.retain(|entry| !entry.origin.is_drawn());
+    plan.timeline
+        .extend(crate::plan(scenario, run.seed).timeline.into_iter().filter(|entry| entry.origin.is_drawn()));
+    let is_loss =
+        |it: &&TestedHarm| matches!(it.kind, HarmKind::LostWrites { .. } | HarmKind::LostKeys { .. });
+    match run.impact.causes.iter().find(is_loss) {
+        Some(harm) if harm.has_cause() => crate::reduced_scenario(&plan, run, harm),
+        _ => Scenario { nemesis: None, ..plan },
     }
 }
 
@@ -105,22 +128,34 @@ impl Reruns<'_> {
         Some(run)
     }
 
-    /// Adds the costs with another seed to all changes that help so far, or to none.
-    fn confirm(&self, tried: &mut [(Scenario, TriedChange)], unchanged: &Scenario, seed: u64) -> Option<()> {
-        let helpful = tried.iter().filter(|(_, change)| change.helps()).count() as u64;
-        (helpful > 0 && self.can_afford(helpful + 1, CONFIRMATION_BUDGET)).then_some(())?;
-        let base = self.run(unchanged, seed)?;
+    /// Adds the costs with another seed to all changes that help the run, or to none. `plans` has the unchanged one, and then
+    /// one for each change. Returns the cost of the unchanged one.
+    fn confirm(
+        &self,
+        tried: &mut [(Scenario, TriedChange)],
+        plans: &[Scenario],
+        seed: u64,
+    ) -> Option<TrialCost> {
+        let is_open =
+            |change: &TriedChange| change.helps() || change.with.is_some() && change.further.is_some();
+        let open = tried.iter().filter(|(_, change)| is_open(change)).count() as u64;
+        (open > 0 && self.can_afford(open + 1, CONFIRMATION_BUDGET)).then_some(())?;
+        let base = self.run(&plans[0], seed)?;
         let without = cost_of(&base, None)?;
-        for (variant, change) in tried.iter_mut().filter(|(_, change)| change.helps()) {
-            let trial = self.run(variant, seed).filter(|trial| is_comparable(trial, &base));
-            match (trial.and_then(|trial| cost_of(&trial, change.awaited_replicas)), &mut change.with) {
-                (Some(cost), Some(sum)) => *sum += cost,
-                _ => change.with = None,
-            }
-            change.without += without;
-            change.seeds += 1;
+        for ((_, change), plan) in
+            tried.iter_mut().zip(&plans[1..]).filter(|((_, change), _)| is_open(change))
+        {
+            let trial = self.run(plan, seed).filter(|trial| is_comparable(trial, &base));
+            let Some(with) = trial.and_then(|trial| cost_of(&trial, change.awaited_replicas)) else {
+                change.with = None;
+                continue;
+            };
+            let further = change.further.get_or_insert_default();
+            further.seeds += 1;
+            further.without += without;
+            further.with += with;
         }
-        Some(())
+        Some(without)
     }
 }
 

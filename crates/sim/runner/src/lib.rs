@@ -25,6 +25,7 @@
 //! | [`SteeredRun`] | a run that its caller controls step by step |
 //! | `program` | runs an additional program in a scenario |
 //! | `repair` | tries repairs on forks of a run that ends with a broken cluster |
+//! | `causes` | finds the causes of a failure by experiment |
 //! | `advice` | tries changes of a scenario that has lost writes or keys |
 //! | `bench` | clusters for benchmarks |
 
@@ -32,6 +33,7 @@ mod advice;
 mod applications;
 mod assumptions;
 mod bench;
+mod causes;
 mod clients;
 mod cluster_faults;
 mod everything;
@@ -58,6 +60,9 @@ pub use advice::{ChangedScenario, try_advice};
 pub use assumptions::{seeds_with_tested_assumptions, test_assumptions};
 pub use bench::faults::{BenchFault, bench_scenario};
 pub use bench::{BenchCluster, BenchRun};
+pub use causes::{
+    FinishedRun, Harm, SearchBudget, harms_of_failure, harms_of_finding, main_finding, reduced_scenario,
+};
 pub use cluster_faults::disturbs;
 pub use everything::{Steering, draw_everything};
 pub use expectations::{REPLY_ID, entry_of_check, expectation_of_finding};

@@ -35,7 +35,7 @@ impl RunReplay {
     pub fn packets(&mut self, from_ns: u64, until_ns: u64) -> Vec<Packet> {
         self.go_to(from_ns);
         let world = self.engine.parts().0;
-        world.watch_packets();
+        world.record_details(rcsim_observe::DetailKinds { packets: true, ..Default::default() });
         // Those of the way here were noted if they had been asked for before.
         _ = world.take_packets();
         self.go_to(until_ns);

@@ -30,7 +30,7 @@ const LONGEST_DISTURBANCE_NS: u64 = 60 * SECOND_NS;
 const LONGEST_ROLLOUT_STEP_NS: u64 = 300 * SECOND_NS;
 
 /// Number of events between two calls of `go_on`.
-const ASK_EVERY: u64 = 4096;
+pub(crate) const ASK_EVERY: u64 = 4096;
 
 /// Looks at the world between two events, and returns whether the run may continue.
 type Watch<'a> = &'a mut dyn FnMut(&dyn WorldView) -> bool;
@@ -174,6 +174,21 @@ pub(crate) fn run_to_end_of_rollouts(
     check_servers(driver.run.world())?;
     driver.run.abandon_commands(&mut ());
     Ok((finish(&mut driver.run, is_complete)?.0, driver.period_ns))
+}
+
+/// Continues a run that has begun, to its end or to `until_ns`. `budget` is the greatest number of events since its start.
+pub(crate) fn run_to_end(
+    run: JudgedRun,
+    until_ns: Option<u64>,
+    budget: u64,
+    servers: &Servers,
+    go_on: &dyn Fn() -> bool,
+) -> Summary {
+    let mut observer = ();
+    let mut driver = Driver::new(run, budget, servers, go_on, &mut observer);
+    driver.complete(until_ns);
+    driver.run.abandon_commands(&mut ());
+    driver.run.finish()
 }
 
 /// Whether a rollout has not reached its end. An optional one may never begin.

@@ -29,14 +29,14 @@ use petgraph::algo::tred::{dag_to_toposorted_adjacency_list, dag_transitive_redu
 use petgraph::graph::{DiGraph, NodeIndex};
 use petgraph::visit::IntoNeighbors;
 use rcsim_observe::event::Topic;
-use rcsim_observe::{Event, Place, Record};
+use rcsim_observe::{Place, Record};
 use rcsim_protocol::Gather;
 
 use crate::node_states::RecordedRun;
 pub(crate) use execution::Execution;
 use past::Past;
 pub(crate) use role::{Role, role_of, roles_at};
-pub(crate) use silence::{Silence, down, end_of_load_ns, ends_process, starts_process, stops_process};
+pub(crate) use silence::{Silence, down, ends_process, starts_process, stops_process};
 pub(crate) use votes::refusals;
 
 /// Some records of a run with all their direct and indirect causes, as steps in order of time. Edges lead from cause
@@ -52,17 +52,16 @@ impl Causality {
     /// The causes of these records, including the records themselves. The run must have kept all its records;
     /// otherwise the result is incomplete.
     pub fn behind(run: RecordedRun<'_>, effects: &[usize]) -> Causality {
-        Causality::without(run, effects, &[])
+        Causality::without(run, effects, &|_| false)
     }
 
-    /// The same, where the entries with these fault numbers are known to be no causes.
-    pub(crate) fn without(run: RecordedRun<'_>, effects: &[usize], bystanders: &[u32]) -> Causality {
-        let matters = |record: &usize| match run.records[*record].event {
-            Event::FaultStarted { fault } | Event::FaultEnded { fault } | Event::ProgramAsked { fault } => {
-                !bystanders.contains(&fault)
-            }
-            _ => true,
-        };
+    /// The same, where some records are known to be no causes.
+    pub(crate) fn without(
+        run: RecordedRun<'_>,
+        effects: &[usize],
+        is_bystander: &dyn Fn(usize) -> bool,
+    ) -> Causality {
+        let matters = |record: &usize| !is_bystander(*record);
         let mut seen = BTreeSet::new();
         let mut pairs = BTreeSet::new();
         let mut open: Vec<usize> = effects.iter().copied().filter(matters).collect();
@@ -97,11 +96,6 @@ impl Causality {
     /// The record of a step, counted from 0.
     pub fn record<'a>(&self, run: RecordedRun<'a>, step: usize) -> &'a Record {
         &run.summary.records[self.records[step]]
-    }
-
-    /// For each step, the index of its record in the run.
-    pub(crate) fn indexes(&self) -> &[usize] {
-        &self.records
     }
 
     /// The causes of a step, in order.

@@ -5,24 +5,22 @@
 //! recorded fact; `tests/suite/explanation_claims.rs` checks those about promotions and lost writes against the
 //! simulated nodes.
 
-mod cause;
 mod event_sequences;
 mod evidence;
-mod experiments;
+mod how;
 mod lines;
 mod lost_writes;
-mod measure;
-mod mechanism;
 mod obstacles;
 mod programs;
 mod refusal;
 mod text;
 mod worst;
 
+use rcsim_observe::impact::{Factor, HarmKind, TestedHarm};
 use rcsim_observe::summary::Millis;
-use rcsim_observe::{EventKind, Finding, Loss, Place, Record};
+use rcsim_observe::{Event, EventKind, Finding, Place, Record};
 use rcsim_protocol::phrases::enumerated;
-use rcsim_report::brief::Topic;
+use rcsim_report::attributions;
 use rcsim_report::narration::narrate;
 use rcsim_report::ndjson::record_to_json;
 use rcsim_report::sentence::Interest;
@@ -32,13 +30,9 @@ use serde_json::{Value, json};
 
 use crate::causality::{Causality, Role, role_of};
 use crate::node_states::RecordedRun;
-use cause::Cause;
-use experiments::Experiments;
-pub use experiments::{NoReruns, Reruns, Suspect};
-use measure::Measure;
-pub use mechanism::Mechanism;
+pub(crate) use how::add_how;
 use obstacles::Obstacles;
-use worst::Incident;
+pub(crate) use worst::Incident;
 
 /// What to explain.
 #[derive(Clone, Copy, Debug)]
@@ -60,30 +54,18 @@ pub enum ExplanationRequest<'a> {
     },
 }
 
-/// The harm by which a run has missed an expectation.
-#[derive(Clone, Copy)]
-pub enum ExpectedHarm<'a> {
-    /// The lost writes that the expectation counts.
-    LostWrites(&'a dyn Fn(&Loss) -> bool),
-    /// Slots were down at the time of the finding.
-    Outage,
-    /// Requests were not served.
-    FailedRequests,
-    /// Reads returned old data.
-    StaleReads,
-}
-
 /// The answer.
 #[derive(Clone, Debug)]
 pub struct Explanation<'a> {
     run: RecordedRun<'a>,
     /// What is explained, as a sentence.
     title: String,
-    /// The harm, if it is about one.
-    topic: Option<Topic>,
-    /// The causes among the remarks, the most important first.
-    causes: Vec<String>,
-    mechanism: Mechanism,
+    /// The harms whose causes were searched for.
+    harms: Vec<TestedHarm>,
+    /// The records that show what is explained.
+    evidence: Vec<usize>,
+    /// The remark that those records show no cause, if so.
+    unknown: Option<String>,
     /// Remarks before the steps.
     remarks: Vec<String>,
     /// Whether the event happened; always true for findings.
@@ -91,8 +73,6 @@ pub struct Explanation<'a> {
     causality: Causality,
     /// The indexes of the records in the run.
     refusals: Vec<usize>,
-    /// The reruns, as JSON.
-    experiments: Vec<Value>,
 }
 
 impl<'a> Explanation<'a> {
@@ -107,10 +87,15 @@ impl<'a> Explanation<'a> {
                 let mut remarks = vec![finding.text.clone()];
                 if let Some(weakness) = finding.known_as {
                     remarks.push(weakness_note(weakness));
-                    remarks.extend(rcsim_report::attributions::cause_line(run.summary, finding));
+                    let event =
+                        finding.attribution.as_ref().map(|it| attributions::in_words(&run, &it.cause));
+                    remarks.extend(event.map(|it| format!("how: {it}")));
                 }
-                remarks.extend(shown.unknown.into_iter().chain(shown.remarks));
-                Explanation::of_finding(run, finding, remarks, &shown.records)
+                remarks.extend(shown.unknown.clone().into_iter().chain(shown.remarks));
+                Explanation {
+                    unknown: shown.unknown,
+                    ..Explanation::of_finding(run, finding, remarks, &shown.records)
+                }
             }
             ExplanationRequest::Record(record) => Explanation::of_what_happened(run, record),
             ExplanationRequest::Event { name, place, until_ns } => {
@@ -119,128 +104,53 @@ impl<'a> Explanation<'a> {
         }
     }
 
-    /// Explains the worst harm of a run apart from its findings, and mentions the next ones; `None` if there was none.
-    pub fn of_worst(run: RecordedRun<'a>, reruns: &dyn Reruns) -> Option<Explanation<'a>> {
-        Explanation::of_first_incident(run, reruns, &Incident::all(run))
-    }
-
-    /// Explains the lost writes with their fault first, and mentions the other harms.
-    pub fn of_worst_loss(run: RecordedRun<'a>, reruns: &dyn Reruns) -> Explanation<'a> {
-        let (loss, others): (Vec<Incident>, Vec<Incident>) =
-            Incident::all(run).into_iter().partition(Incident::is_of_writes);
-        let answer =
-            (!loss.is_empty()).then(|| Explanation::of_first_incident(run, reruns, &[loss, others].concat()));
-        answer.flatten().unwrap_or_else(|| Explanation::of_lost_writes(run))
-    }
-
-    /// Explains the harm behind a missed expectation, and mentions the others; `None` if the run has no such harm.
-    pub fn of_missed(
-        run: RecordedRun<'a>,
-        reruns: &dyn Reruns,
-        finding: &Finding,
-        harm: ExpectedHarm<'_>,
-    ) -> Option<Explanation<'a>> {
-        let mut incident = match harm {
-            ExpectedHarm::LostWrites(counts) => Incident::of_losses(run, counts),
-            ExpectedHarm::Outage => Incident::of_outage_at(run, finding.at_ns),
-            ExpectedHarm::FailedRequests => Incident::of_failed_requests(run),
-            ExpectedHarm::StaleReads => Incident::of_stale_reads(run),
-        }?;
-        // Every seed may have such an outage, and the question is how many have one that is too long.
-        if matches!(harm, ExpectedHarm::Outage) {
-            incident.expectation = Some(Measure::of_finding(&run, finding));
-        }
-        let mut incidents = Incident::all(run);
-        incidents.retain(|other| !other.is_same(&incident));
-        if matches!(harm, ExpectedHarm::Outage | ExpectedHarm::FailedRequests) {
-            incident.add_loop(&incidents);
-        }
-        incidents.insert(0, incident);
-        Explanation::of_first_incident(run, reruns, &incidents)
-    }
-
-    /// Explains the worst harm if it outweighs this finding, a known weakness, which is then only mentioned.
-    pub fn of_worse_than(
-        run: RecordedRun<'a>,
-        reruns: &dyn Reruns,
-        finding: &Finding,
-    ) -> Option<Explanation<'a>> {
-        let incidents =
-            Some(Incident::all(run)).filter(|all| all.first().is_some_and(|it| it.outweighs(finding)))?;
-        let mut answer = Explanation::of_first_incident(run, reruns, &incidents)?;
-        let id = &finding.id;
-        let what = finding_in_words(run.summary, finding);
-        let at = run.time(finding.at_ns);
-        answer.remarks.push(format!("also: {what}, at {at}; `--finding {id}` explains this known weakness"));
-        Some(answer)
-    }
-
-    /// Explains a finding with its cause first, and mentions the other harms. `weakness` is the title of its known weakness.
-    pub fn of_worst_finding(
-        run: RecordedRun<'a>,
-        reruns: &dyn Reruns,
-        finding: &Finding,
-        weakness: Option<&str>,
-    ) -> Explanation<'a> {
-        let shown = evidence::of(run, finding);
-        let mut others = Incident::all(run);
-        let behind = others.iter().position(|it| it.is_behind(finding)).map(|index| others.remove(index));
-        let answer = Explanation::of_finding(run, finding, shown.remarks, &shown.records);
-        let mut incident = Incident::of_finding(run, finding, behind);
-        // The title describes the typical case, which need not be this one.
-        let weakness = finding.known_as.zip(weakness).map(|(id, title)| {
-            format!("filed under a known weakness (`rcsim lookup W-{id}`), whose typical case is \"{title}\"")
-        });
-        incident.statement = [finding.text.clone()].into_iter().chain(weakness).collect();
-        answer.tested(reruns, &incident, shown.unknown, &others)
-    }
-
-    fn of_first_incident(
-        run: RecordedRun<'a>,
-        reruns: &dyn Reruns,
-        incidents: &[Incident],
-    ) -> Option<Explanation<'a>> {
-        let (worst, others) = incidents.split_first()?;
-        let unknown = "cause unknown: no event of this run is known to explain it".to_owned();
-        Some(Explanation::new(run, format!("why {}", worst.effect), Vec::new(), &[]).tested(
-            reruns,
-            worst,
-            Some(unknown),
-            others,
-        ))
-    }
-
-    /// Puts the causes of an incident first, as far as reruns bear them out, and begins the steps with the entries that it needs.
-    fn tested(
-        mut self,
-        reruns: &dyn Reruns,
-        incident: &Incident,
-        unknown: Option<String>,
-        others: &[Incident],
-    ) -> Self {
+    /// Puts the results of the experiments first. If they name causes, the steps begin with those, and with no other entries.
+    pub(crate) fn with_causes(mut self, harms: Vec<TestedHarm>) -> Self {
         let run = self.run;
-        let mut records = [self.causality.indexes(), &incident.evidence()].concat();
-        let experiments =
-            Experiments::run(run, reruns, &incident.harm(), Causality::behind(run, &records).indexes());
-        let mut told = Cause::default();
-        let causes = incident.causes_in_words(&experiments, &mut told);
-        let mut remarks = Vec::from_iter(causes.iter().map(|cause| format!("cause: {cause}")));
-        remarks.extend(incident.statement.iter().cloned());
-        if causes.is_empty() && experiments.causes().next().is_none() {
-            remarks.extend(unknown);
+        let has_cause = harms.first().is_some_and(TestedHarm::has_cause);
+        let is_class = |harm: &TestedHarm, clause: &str| matches!(harm.kind, HarmKind::LostWrites { class, .. } if clause.starts_with(class.sentence()));
+        let is_told = |clause: &str| {
+            harms.iter().any(|harm| harm.how.iter().any(|it| it == clause || is_class(harm, clause)))
+        };
+        let mut remarks = Vec::new();
+        for row in rcsim_report::causes::rows(&run, &harms, true) {
+            remarks.extend(row.lines.iter().map(|line| format!("{}: {line}", row.label)));
         }
-        remarks.extend(incident.remarks(run, &experiments, &mut told));
-        self.remarks.splice(..0, remarks);
-        self.remarks.extend(incident.mentions(others, &mut told));
-        records.extend(experiments.causes().map(|entry| entry.record));
-        Explanation {
-            topic: Some(incident.topic()),
-            causes,
-            mechanism: incident.mechanism(),
-            causality: Causality::without(run, &records, &experiments.bystanders()),
-            experiments: experiments.to_json(),
-            ..self
+        for remark in std::mem::take(&mut self.remarks) {
+            // What the nodes recorded says how it happened.
+            match remark.strip_prefix("cause: ").or_else(|| remark.strip_prefix("how: ")) {
+                Some(clause) if is_told(clause) => {}
+                Some(clause) => remarks.push(format!("how: {clause}")),
+                None if has_cause && self.unknown.as_ref() == Some(&remark) => {}
+                None => remarks.push(remark),
+            }
         }
+
+        let index = |record: &Record| {
+            let first = run.records.partition_point(|it| it.at_ns < record.at_ns);
+            (first..run.records.len()).find(|it| run.records[*it] == *record)
+        };
+        let story = harms.iter().flat_map(|it| &it.story).filter(|it| is_turn(&it.event));
+        let mut records = Vec::from_iter(story.filter_map(index));
+        // The steps to a harm whose cause is not known would lack their faults.
+        if !has_cause || harms.iter().all(TestedHarm::has_cause) {
+            records.extend(&self.evidence);
+        }
+        let needed = Vec::from_iter(harms.iter().flat_map(|it| &it.story).filter_map(index));
+        let is_bystander = |record: usize| match run.records[record].event {
+            Event::FaultStarted { .. } | Event::FaultEnded { .. } => has_cause && !needed.contains(&record),
+            _ => false,
+        };
+        Explanation { remarks, causality: Causality::without(run, &records, &is_bystander), harms, ..self }
+    }
+
+    /// Adds a remark about a known weakness that is not explained.
+    pub(crate) fn mentioning_weakness(mut self, finding: &Finding) -> Self {
+        let what = finding_in_words(self.run.summary, finding);
+        let at = self.run.time(finding.at_ns);
+        self.remarks
+            .push(format!("also: {what}, at {at}; `--finding {}` explains this known weakness", finding.id));
+        self
     }
 
     /// The answer about something that happened, with the steps that led to these records.
@@ -248,14 +158,13 @@ impl<'a> Explanation<'a> {
         Explanation {
             run,
             title,
-            topic: None,
-            causes: Vec::new(),
-            mechanism: Mechanism::default(),
+            harms: Vec::new(),
+            evidence: records.to_vec(),
+            unknown: None,
             remarks,
             happened: true,
             causality: Causality::behind(run, records),
             refusals: Vec::new(),
-            experiments: Vec::new(),
         }
     }
 
@@ -274,7 +183,7 @@ impl<'a> Explanation<'a> {
     }
 
     fn of_lost_writes(run: RecordedRun<'a>) -> Explanation<'a> {
-        let evidence = lost_writes::of(run, run.losses.iter(), None);
+        let evidence = lost_writes::of(run, run.losses.iter());
         let lost = lost_writes_in_words(run.losses.len() as u64);
         let title = lost.map_or("no acknowledged write was lost".to_owned(), |lost| format!("why {lost}"));
         Explanation {
@@ -288,14 +197,6 @@ impl<'a> Explanation<'a> {
         match occurrences.last().copied() {
             Some(last) => {
                 let mut answer = Explanation::of_what_happened(run, last);
-                answer.topic = Some(Topic::Other(match occurrences.len() {
-                    1 => format!("the event `{name}`"),
-                    count => format!("the last of {count} events `{name}`"),
-                }));
-                let silence = worst::why_living_master_was_replaced(run, last)
-                    .and_then(|it| it.tell(&mut Cause::default(), &[]));
-                answer.causes.extend(silence.clone());
-                answer.remarks.splice(..0, silence.map(|cause| format!("cause: {cause}")));
                 // An earlier promotion does not answer why a later failure has none.
                 let open = if name == "promoted" {
                     Obstacles::of_orphans(run, place, until_ns)
@@ -378,7 +279,7 @@ impl<'a> Explanation<'a> {
             (_, None) => format!("why the event {name} did not happen anywhere"),
         };
         let answer = Explanation::new(run, title, remarks, &obstacles.records);
-        Explanation { happened: false, refusals, causes: obstacles.causes(), ..answer }
+        Explanation { happened: false, refusals, ..answer }
     }
 
     /// Whether the event happened.
@@ -413,7 +314,8 @@ impl<'a> Explanation<'a> {
             "question": self.title,
             "happened": self.happened,
             "remarks": self.remarks,
-            "experiments": self.experiments,
+            "experiments": self.harms.iter().flat_map(|it| experiments_json(self.run, it)).collect::<Value>(),
+            "causes": rcsim_report::causes::json(&self.run, &self.harms),
             "steps": (0..self.causality.len()).map(step).collect::<Vec<_>>(),
             "refused": refused.collect::<Vec<_>>(),
             "scenario": self.run.scenario,
@@ -421,6 +323,32 @@ impl<'a> Explanation<'a> {
             "sim_ms": millis_json(Millis::from_ns(self.run.sim_ns)),
         })
     }
+}
+
+/// One object for each entry that a harm was shown to need, with its restart.
+fn experiments_json(run: RecordedRun<'_>, harm: &TestedHarm) -> Vec<Value> {
+    let entries = harm.factors.iter().filter(|it| harm.has_cause() && matches!(it, Factor::Entry(_)));
+    let object = |factor: &Factor| {
+        let mut ids = Vec::from_iter(factor.executions().iter().map(|it| &run.faults[it.fault].id));
+        ids.dedup();
+        json!({ "without": ids, "harm": "gone" })
+    };
+    entries.map(object).collect()
+}
+
+/// Whether an event of a harm's story is a step by itself. The others are steps only if they led to such an event.
+fn is_turn(event: &Event) -> bool {
+    matches!(
+        event,
+        Event::FaultStarted { .. }
+            | Event::Started { .. }
+            | Event::Exited { .. }
+            | Event::Promoted { .. }
+            | Event::CannotFailover { .. }
+            | Event::VoteDenied { .. }
+            | Event::ReplicationUp { full: true, .. }
+            | Event::ManualFailoverTimedOut
+    )
 }
 
 /// A warning if a server binary does not show all the steps and refusals on the way to a promotion.

@@ -6,13 +6,16 @@
 //! |---|---|
 //! | [`node_states`] | observes a run, and records the facts that its events lack |
 //! | [`causality`] | finds the earlier events that led to an event |
-//! | [`explanation`] | chooses the harm to explain, tests its causes with reruns, and words the answer |
+//! | [`explanation`] | ranks the harms of a run, and words the answer |
+//! | [`Inquiry`] | chooses the harms to explain, and has the runner find their causes by experiment |
 
 pub mod causality;
 pub mod explanation;
+mod inquiry;
 pub mod node_states;
 
 pub use explanation::{Explanation, ExplanationRequest};
+pub use inquiry::{Inquiry, ObservedRun, causes_of_failure};
 pub use node_states::{NodeStates, RecordedRun};
 
 #[cfg(test)]

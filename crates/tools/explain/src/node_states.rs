@@ -31,8 +31,6 @@ pub struct NodeStates {
     addresses: Vec<IpAddr>,
     /// When nodes got another address, in ns.
     moves: Vec<(Place, u64)>,
-    /// The offset of a replica at each time when it lost its link, in ns.
-    link_losses: LiteMap<(Place, u64), Offset>,
     next_sample_ns: u64,
     electorates: Vec<Electorate>,
     promotions: Vec<PromotionOffsets>,
@@ -118,7 +116,6 @@ impl NodeStates {
             settings: LiteMap::new(),
             addresses: Vec::new(),
             moves: Vec::new(),
-            link_losses: LiteMap::new(),
             next_sample_ns: 0,
             electorates: Vec::new(),
             promotions: Vec::new(),
@@ -152,11 +149,6 @@ impl NodeStates {
     /// Whether a node got another address at this time.
     pub(crate) fn has_moved(&self, place: Place, at_ns: u64) -> bool {
         self.moves.contains(&(place, at_ns))
-    }
-
-    /// The offset of a replica that lost its link at this time.
-    pub(crate) fn offset_at_link_loss(&self, replica: Place, at_ns: u64) -> Option<Offset> {
-        self.link_losses.get(&(replica, at_ns)).copied()
     }
 
     /// The electorates of a replica in a period, in order of time.
@@ -262,9 +254,6 @@ impl Observer for NodeStates {
             || record.event.kind() == EventKind::Started
         {
             self.read_settings(place, world);
-        }
-        if let (Event::ReplicationDown { .. }, Some(node)) = (&record.event, world.node(place)) {
-            self.link_losses.insert((place, record.at_ns), node.offset());
         }
         let needs_voters = match record.event {
             Event::ElectionStarted { .. } => true,

@@ -4,6 +4,7 @@ use rcsim_observe::impact::KeyCount;
 use rcsim_protocol::SharedSort;
 use rcsim_protocol::phrases::{counted_with_commas, with_commas};
 use rcsim_report::answer::{AnswerRow, DEGRADED_LINKS, keys_in_words, percent};
+use rcsim_report::narration::shortened_list;
 use rcsim_report::{Style, rounded};
 
 use crate::damage::in_seeds;
@@ -25,7 +26,14 @@ pub fn rows(tally: &Tally) -> Vec<AnswerRow> {
 /// The same for a report on one screen, without the findings and without the rows that have nothing to say.
 pub(crate) fn short_rows(tally: &Tally) -> Vec<AnswerRow> {
     let mut rows = cost_rows(tally);
-    rows.extend(closing_rows(tally).into_iter().filter(|row| row.style != Style::Good));
+    rows.extend(
+        closing_rows(tally).into_iter().filter(|row| row.style != Style::Good && row.label != "weaknesses"),
+    );
+    // A weakness that fails a run is among the findings. The others are beside the question of the sweep.
+    let allowed = tally.weaknesses();
+    let names = allowed.keys().map(|name| format!("W-{name}")).collect();
+    let line = format!("{} showed without failing a run (-v)", shortened_list(names));
+    rows.extend((!allowed.is_empty()).then(|| AnswerRow::new("weaknesses", Style::Down, line)));
     rows
 }
 
@@ -158,11 +166,18 @@ fn in_runs(spread: &Spread) -> String {
 }
 
 /// Limits a row to the runs that have measured its figure.
-fn as_measured(row: AnswerRow, measured: u64, tally: &Tally) -> AnswerRow {
+fn as_measured(mut row: AnswerRow, measured: u64, tally: &Tally) -> AnswerRow {
     match tally.runs.saturating_sub(measured) {
         0 => row,
         _ if measured == 0 => AnswerRow::new(row.label, Style::Doubt, "not measured (`rcsim run` says why)"),
-        others => row.with([format!("not measured in {}", counted_with_commas(others, "other run"))]),
+        others => {
+            // In the first line, which no cut of a report leaves out.
+            row.lines[0] += &format!(
+                "; {} could not measure it (`rcsim run` says why)",
+                counted_with_commas(others, "other run")
+            );
+            row
+        }
     }
 }
 

@@ -9,11 +9,15 @@ use std::collections::BTreeMap;
 use rcsim_observe::Verdict;
 use rcsim_protocol::SharedSort;
 use rcsim_protocol::phrases::counted;
+use rcsim_report::answer::AnswerRow;
+use rcsim_report::causes::harm_in_words;
 use rcsim_report::checks::CheckSummary;
 use rcsim_report::human::joined;
+use rcsim_report::secrets::Secrets;
 use rcsim_report::table::{Align, table};
 use rcsim_report::verdict::{despite, warning_suffix};
 use rcsim_report::{Interest, Paint, Plain, Style, answer, wrap};
+use rcsim_runner::{FinishedRun, Keep, Options, SearchBudget, Servers};
 
 use crate::binary_record::BinaryRecord;
 use crate::coverage::Runs;
@@ -37,6 +41,44 @@ pub struct SweepInfo<'a> {
     pub again: String,
     /// The width at which the verdict is wrapped, in characters.
     pub width: usize,
+    /// The rows of [`cause_rows`].
+    pub causes: &'a [AnswerRow],
+}
+
+/// Searches for the cause of the failure in the verdict line, by repeating its seed. Users' programs and server binaries are
+/// left to `rcsim explain`.
+pub fn cause_rows(description: &SweepDefinition, swept: &Swept, go_on: &dyn Fn() -> bool) -> Vec<AnswerRow> {
+    let is_repeatable = description.binaries.is_empty()
+        && !description.scenario.runs_programs()
+        && description.method != Method::Guided
+        && matches!(
+            swept.tally.gravest(),
+            Some(RunConclusion::Judged(Verdict::Liveness | Verdict::Violated))
+        );
+    let examples = if is_repeatable { Example::all(&swept.tally) } else { Vec::new() };
+    let search = |example: &Example<'_>| {
+        let seed = example.seed();
+        let servers = &Servers::default();
+        let sweep = description.sweep().ok()?;
+        let scenario = &sweep.resolved(seed, servers).ok()?;
+        let options = &Options { keep: Keep::Story, ..sweep.options(seed) };
+        let summary = &rcsim_runner::run_observed(scenario, options, go_on, &mut ());
+        let finding = summary.findings.iter().find(|it| Signature::of(summary, it) == *example.signature)?;
+        let run = FinishedRun { scenario, options, servers, summary };
+        let mut harms = rcsim_runner::harms_of_finding(run, finding);
+        let count = harms.len();
+        harms.truncate(1);
+        let harms = run.find_causes(&harms, SearchBudget::DEFAULT, go_on);
+        let harm = harms.first().filter(|it| it.has_cause())?;
+        let topic = if count > 1 { format!(", of {}", harm_in_words(summary, harm)) } else { String::new() };
+        let mut rows = rcsim_report::causes::rows(summary, &harms, false);
+        rows[0].lines[0].insert_str(0, &format!("in seed {seed}{topic}: "));
+        rows.iter_mut()
+            .flat_map(|row| &mut row.lines)
+            .for_each(|line| *line = Secrets::of(summary).masked(line));
+        Some(rows)
+    };
+    examples.first().and_then(search).unwrap_or_default()
 }
 
 /// The report as text, with a line feed after every line. With `None` as `level` it contains only the findings and
@@ -287,7 +329,8 @@ impl SweepReport<'_> {
         let width = self.about.width;
         let tally = &self.swept.tally;
         let line = wrap(&self.verdict_line().1, width, "    ");
-        [line, answer::lines(&crate::answer::rows(tally), width, self.paint)].concat()
+        [line, answer::lines(&[self.about.causes, &crate::answer::rows(tally)].concat(), width, self.paint)]
+            .concat()
     }
 
     fn last_line(&self) -> String {
@@ -352,8 +395,12 @@ mod tests {
     fn shown(seeds: &[u64], level: Option<Interest>) -> String {
         let (description, swept) = testing::swept(seeds);
         let command = |seed| format!("rcsim run x.json --seed {seed}");
-        let about =
-            SweepInfo { command: &command, again: "rcsim explore x.json --seeds 2".to_owned(), width: 100 };
+        let about = SweepInfo {
+            command: &command,
+            again: "rcsim explore x.json --seeds 2".to_owned(),
+            width: 100,
+            causes: &[],
+        };
         human(&description, &swept, &about, level, &Plain)
     }
 

@@ -31,8 +31,6 @@
 //! | [`BinaryRecord`], [`FailedRun`] | the server binaries in stored results, and a run that they could not finish |
 //! | [`ProgramRecord`] | the user's program in stored results |
 //! | [`shrink`] | shrinks a scenario while it still shows the same finding |
-//! | [`subject`] | chooses what to explain about a run |
-//! | [`omission`] | repeats a run without some timeline entries, for `rcsim explain` |
 //! | [`pin`] | converts a scenario to a regression test |
 //! | [`human`], [`json`], [`page()`] | the report of a sweep |
 //! | `threads`, `sweep_timer` | worker threads and real time, which do not affect the results |
@@ -56,7 +54,6 @@ pub mod judged;
 mod limited;
 pub mod merge;
 pub mod model_check;
-pub mod omission;
 pub mod outcome;
 mod page;
 mod patch;
@@ -69,7 +66,6 @@ pub mod signature;
 pub mod spread;
 mod store;
 mod stored;
-pub mod subject;
 pub mod swarm;
 pub mod sweep;
 pub mod sweep_definition;
@@ -89,7 +85,7 @@ pub use page::{PAGE_STYLE, page};
 pub use patch::{PatchCoverage, PatchError};
 pub use program_record::{ProgramChange, ProgramRecord};
 pub use seeds::{Seeds, SeedsError, Shard, ShardError};
-pub use shrink::{ScenarioSize, Shrink, ShrinkStop, Shrunk};
+pub use shrink::{NeededFaults, ScenarioSize, Shrink, ShrinkStop, Shrunk};
 pub use signature::{Cause, Signature, signatures};
 pub use store::EarlierResults;
 pub use swarm::{NoNemesis, swarmed};

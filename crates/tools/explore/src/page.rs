@@ -204,7 +204,8 @@ mod tests {
         description.scenario.name = "<script>".to_owned();
         description.scenario.until = rcsim_scenario::Span::from_secs(1);
         let command = |seed| format!("rcsim run <x> --seed {seed}");
-        let about = SweepInfo { command: &command, again: "<again>".to_owned(), width: usize::MAX };
+        let about =
+            SweepInfo { command: &command, again: "<again>".to_owned(), width: usize::MAX, causes: &[] };
         let html = page(&description, &swept, &about, Some(&Servers::default()));
         for told in [
             "<h2 class=\"bad\">verdict: violated",

@@ -1,15 +1,15 @@
 //! Shrinks a scenario while it still shows the same finding.
 //!
 //! After every change the scenario is run again. The change is kept if a finding with the same [`Signature`] appears,
-//! and comes about by the same [`Mechanism`].
+//! and the scenario still needs its faults for that. Shrinking starts from the cause that experiments have found.
 //! Random streams have names, so removing a timeline entry does not affect the rest of the run. First expected
 //! replies are removed, then entries, clients, settings and nodes. Then targets are reduced to single nodes, times are rounded, and a
-//! small seed is tried. This repeats until nothing changes any more, and other seeds let no further fault go. For an expectation of a drill, only the later
+//! small seed is tried. This repeats until nothing changes any more. For an expectation of a drill, only the later
 //! drills are removed.
 //!
 //! The result only depends on the scenario, the seed, the servers, the signature and the number of runs.
 
-mod luck;
+mod harm;
 mod parts;
 mod shrink_state;
 mod targets;
@@ -18,7 +18,6 @@ mod topology;
 
 use std::fmt;
 
-use rcsim_explain::explanation::{Mechanism, NoReruns};
 use rcsim_protocol::RuleSet;
 use rcsim_protocol::phrases::{agreeing, counted};
 use rcsim_runner::{Keep, KnownWeaknesses, Options, REPLY_ID, ServerError, Servers};
@@ -27,7 +26,6 @@ use rcsim_scenario::{Scenario, Span};
 use crate::ablation::with;
 use crate::outcome::{GroupedFinding, SeedResult, Weight};
 use crate::signature::Signature;
-use crate::subject::{Explainer, ObservedRun};
 use crate::sweep::outcome_with_servers;
 use shrink_state::ShrinkState;
 
@@ -45,7 +43,7 @@ pub struct Shrink {
     pub due_to: RuleSet,
     /// The servers that make the runs. A smaller scenario that they cannot run does not show the finding.
     pub servers: Servers,
-    /// Whether the finding must also come about in the same way, as far as rcsim knows that.
+    /// Whether the finding must also keep its cause.
     pub keeps_mechanism: bool,
 }
 
@@ -75,6 +73,17 @@ pub enum ShrinkStop {
     Interrupted,
 }
 
+/// Which of its faults a scenario needs in order to fail.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum NeededFaults {
+    /// Without any one of them, it does not fail.
+    Each,
+    /// Without all of them, it does not fail.
+    Some,
+    /// It may fail without them too.
+    None,
+}
+
 /// The smallest scenario that was found.
 #[derive(Clone, Debug)]
 pub struct Shrunk {
@@ -82,10 +91,8 @@ pub struct Shrunk {
     pub scenario: Scenario,
     /// The finding that it shows.
     pub found: GroupedFinding,
-    /// How the finding came about in the original.
-    pub original_mechanism: Mechanism,
-    /// How it comes about in the small scenario.
-    pub mechanism: Mechanism,
+    /// The faults without which it was shown not to fail.
+    pub needs: NeededFaults,
     /// The original size.
     pub before: ScenarioSize,
     /// The final size.
@@ -165,57 +172,44 @@ impl Shrink {
             let Ok(outcome) = run_once(candidate, self.known_weaknesses, &self.servers, go_on) else {
                 return Some(None);
             };
-            Some(outcome?.findings.into_iter().find(|found| found.signature == self.signature))
+            let outcome = outcome?;
+            let found = outcome.findings.iter().find(|found| found.signature == self.signature).cloned();
+            Some(found.map(|found| (found, outcome)))
         };
         // Explicit faults can be removed one by one.
         let planned = rcsim_runner::plan_for(scenario, scenario.seed.unwrap_or(1), &self.servers).ok()?;
-        let found = find(&planned)??;
-        // Comparing with faithful nodes protects such an expectation too.
+        let (found, outcome) = find(&planned)??;
+        // Comparing with faithful nodes protects such an expectation too, and shows that a fix can make the result pass.
         let keeps_steps = self.due_to.is_empty() && is_drawn_expectation(&found, &planned);
-        let original_mechanism = self.mechanism(&planned, go_on);
-        let is_bound = self.keeps_mechanism && original_mechanism.is_known();
+        let keeps_harm = self.due_to.is_empty() && !keeps_steps;
+
+        let causes =
+            if keeps_harm && self.keeps_mechanism { self.causes(&planned, go_on) } else { Vec::new() };
+        let reduced = causes.iter().filter(|(reduced, _)| shrink_state::is_valid(&reduced.to_json()));
+        let reduced =
+            reduced.into_iter().find_map(|(reduced, harm)| Some((reduced, find(reduced)??.1, Some(harm))));
+        let (start, outcome, cause) = reduced.unwrap_or((&planned, outcome, None));
+        let harm = if keeps_harm { Some(self.harm_of(start, &outcome, cause, go_on)?) } else { None };
+
         let mut show = |candidate: &Scenario| {
-            let is_shown = find(candidate)?
-                .is_some_and(|again| !keeps_steps || again.example == found.example)
-                && (!is_bound || self.mechanism(candidate, go_on) == original_mechanism);
-            let is_due = is_shown && !self.due_to.is_empty();
-            Some(if is_due { find(&with(candidate, self.due_to))?.is_none() } else { is_shown })
+            let Some((again, outcome)) = find(candidate)? else { return Some(false) };
+            match &harm {
+                Some(harm) => self.keeps(harm, candidate, &outcome, go_on),
+                None if keeps_steps => Some(again.example == found.example),
+                None => Some(find(&with(candidate, self.due_to))?.is_none()),
+            }
         };
-        let mut bench = ShrinkState::new(planned.clone(), self.runs, &mut show, progress);
+        let mut bench = ShrinkState::new(start.clone(), self.runs, &mut show, progress);
         match keeps_steps {
             true => parts::last_drills(&mut bench),
             false => reduce(&mut bench),
         }
-        // The small scenario of a missing safeguard has been found with its seed, among many that were tried.
-        while !keeps_steps && self.due_to.is_empty() && luck::faults(&mut bench) {
-            reduce(&mut bench);
-        }
         let (smallest, runs, stop) = bench.finish();
-        let found = find(&smallest).flatten().unwrap_or(found);
-        let is_open = !is_bound && original_mechanism.is_known() && stop != ShrinkStop::Interrupted;
-        let mechanism = if is_open { self.mechanism(&smallest, go_on) } else { original_mechanism.clone() };
+        let found = find(&smallest).flatten().map_or(found, |(found, _)| found);
+        let needs = harm.map_or(NeededFaults::None, |it| it.needs);
         let before = ScenarioSize::of(&planned);
         let after = ScenarioSize::of(&smallest);
-        Some(Shrunk { scenario: smallest, found, original_mechanism, mechanism, before, after, runs, stop })
-    }
-
-    /// How the finding comes about in a scenario. A known weakness is a mechanism itself, and the signature has it.
-    fn mechanism(&self, scenario: &Scenario, go_on: &dyn Fn() -> bool) -> Mechanism {
-        if self.signature.weakness().is_some() || scenario.runs_programs() {
-            return Mechanism::default();
-        }
-        let seed = scenario.seed.unwrap_or(1);
-        let options = Options { known_weaknesses: self.known_weaknesses, ..Options::seeded(seed) };
-        let explain = || {
-            let observed = ObservedRun::of(scenario, &options, &self.servers, go_on).ok()?;
-            let run = observed.recorded();
-            let finding =
-                run.findings.iter().find(|finding| Signature::of(&run, finding) == self.signature)?;
-            let explainer = Explainer { scenario, options: &options, run, reruns: &NoReruns };
-            Some(explainer.finding(finding).mechanism().clone())
-        };
-        // The finding may be a panic of rcsim itself.
-        crate::threads::guarded(explain).ok().flatten().unwrap_or_default()
+        Some(Shrunk { scenario: smallest, found, needs, before, after, runs, stop })
     }
 }
 

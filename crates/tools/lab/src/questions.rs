@@ -3,10 +3,11 @@
 //! `rcsim explain` asks for an event. Here a reader points at a belief of a node, at its role, or at a dead master without
 //! a successor. This module finds the event that answers, or says why there is none.
 
-use rcsim_explain::{Explanation, ExplanationRequest};
+use rcsim_explain::{Explanation, ExplanationRequest, Inquiry};
 use rcsim_observe::{Event, Place, Record, Summary};
 use rcsim_protocol::NodeIx;
 use rcsim_report::StoryLine;
+use rcsim_runner::{Options, SearchBudget, Servers};
 use serde_json::{Value, json};
 
 use crate::frames::millis;
@@ -58,9 +59,7 @@ pub(crate) fn answer(
         PageQuestion::Candidate(node) => moment.candidate(place(node)?),
         PageQuestion::Successor(master) => moment.successor(place(master)?),
         PageQuestion::Service(node) => moment.service(place(node)?),
-        PageQuestion::LostWrites => {
-            to_json(&Explanation::of(finished.recorded(), ExplanationRequest::LostWrites))
-        }
+        PageQuestion::LostWrites => with_experiments(finished, true, |inquiry| inquiry.lost_writes()),
     })
 }
 
@@ -68,7 +67,30 @@ pub(crate) fn answer(
 pub(crate) fn finding(finished: &FinishedRun, index: usize) -> Result<Value, String> {
     let run = &finished.summary;
     let finding = run.findings.get(index).ok_or("there is no such finding")?;
-    Ok(to_json(&Explanation::of(finished.recorded(), ExplanationRequest::Finding(finding))))
+    // A saved page carries the answers to all findings, and one violation may be reported hundreds of times.
+    let is_first = run.findings[..index].iter().all(|it| it.id != finding.id);
+    Ok(with_experiments(finished, is_first, |inquiry| inquiry.finding(finding)))
+}
+
+/// An answer with the cause that experiments find, within the budget of a default report.
+fn with_experiments(
+    finished: &FinishedRun,
+    is_wanted: bool,
+    ask: impl for<'a> Fn(Inquiry<'a>) -> Explanation<'a>,
+) -> Value {
+    let run = rcsim_runner::FinishedRun {
+        scenario: &finished.of.scenario,
+        options: &Options::seeded(finished.of.seed),
+        servers: &Servers::default(),
+        summary: &finished.summary,
+    };
+    // The lab cannot run server binaries.
+    let budget = if is_wanted && finished.binaries.is_empty() {
+        SearchBudget::DEFAULT
+    } else {
+        SearchBudget::of_runs(0)
+    };
+    to_json(&ask(Inquiry { run, states: &finished.states, budget, go_on: &|| true }))
 }
 
 /// A run up to a time.

@@ -2,6 +2,7 @@
 
 use rcsim_logs::comparison;
 use rcsim_observe::{Summary, Verdict};
+use rcsim_report::brief::Brief;
 use rcsim_report::escape::in_line;
 use rcsim_report::failed_application::is_only_failure;
 use rcsim_report::ndjson::write_events;
@@ -13,7 +14,6 @@ use rcsim_scenario::{FaultTimes, Scenario, Span};
 use super::{RunResult, RunSetup};
 use crate::exit::{CommandError, Exit};
 use crate::input::arguments::RunFormat;
-use crate::output::short_report::FinishedRun;
 use crate::output::terminal::Ansi;
 use crate::output::{checks, header, reproduction};
 
@@ -24,7 +24,7 @@ pub(super) fn print(
     go_on: &dyn Fn() -> bool,
 ) -> Result<(), CommandError> {
     match setup.arguments.format {
-        RunFormat::Human => print_text(setup, result, go_on)?,
+        RunFormat::Human => print_text(setup, result)?,
         RunFormat::Json => print_json(setup, &result, go_on)?,
         RunFormat::Ndjson => setup.terminal.trace(&|sink| {
             write_events(sink, &result.summary)?;
@@ -42,8 +42,8 @@ pub(super) fn is_about_program_only(setup: &RunSetup<'_>, summary: &Summary) -> 
         && is_only_failure(summary)
 }
 
-fn print_text(setup: &RunSetup<'_>, result: RunResult, go_on: &dyn Fn() -> bool) -> Result<(), CommandError> {
-    let RunSetup { arguments, terminal, scenario, options, servers, .. } = setup;
+fn print_text(setup: &RunSetup<'_>, result: RunResult) -> Result<(), CommandError> {
+    let RunSetup { arguments, terminal, scenario, options, .. } = setup;
     let RunResult { summary, binaries, wall_ms, .. } = result;
     if arguments.requests {
         terminal.exact(&(RunRequests::of(&summary).lines().join("\n") + "\n\n"))?;
@@ -56,7 +56,8 @@ fn print_text(setup: &RunSetup<'_>, result: RunResult, go_on: &dyn Fn() -> bool)
     let about = RunInfo { options: header, wall_ms, reproduction, comparison, binaries };
     let width = terminal.report_width();
     let report = if terminal.level == Some(Interest::Story) && !is_about_program_only(setup, &summary) {
-        FinishedRun { scenario, options, servers, summary: &summary }.short_report(&about, width, go_on)
+        let heading = header::heading(scenario, options.seed, about.binaries.is_empty());
+        Brief { run: &summary, about: &about, heading: &heading }.text(width, &Ansi)
     } else {
         human_within(&summary, &about, terminal.level, width, &Ansi)
     };

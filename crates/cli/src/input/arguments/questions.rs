@@ -3,7 +3,6 @@
 use std::net::IpAddr;
 use std::path::PathBuf;
 
-use clap::builder::ArgPredicate;
 use clap::{Args, ValueEnum};
 use rcsim_protocol::Rule;
 use rcsim_scenario::Span;
@@ -194,8 +193,8 @@ pub(crate) struct ExplainArguments {
     pub(crate) common: ScenarioArguments,
     #[command(flatten)]
     pub(crate) servers: ServerArguments,
-    /// End the run at this virtual time, such as 45s, and make no reruns [default: the scenario's `until`]
-    #[arg(long, value_name = "TIME", value_parser = span, conflicts_with = "reruns")]
+    /// End the run at this virtual time, such as 45s [default: the scenario's `until`]
+    #[arg(long, value_name = "TIME", value_parser = span)]
     pub(crate) until: Option<Span>,
     /// The failure to explain, by its code from the report, such as S11 or 'L4 as EL-05' [default: the most serious
     /// failure; if there is none, the worst harm, or else the last promotion]
@@ -213,10 +212,8 @@ pub(crate) struct ExplainArguments {
     /// With --event: only consider events up to this virtual time
     #[arg(long, value_name = "TIME", value_parser = span, requires = "event")]
     pub(crate) at: Option<Span>,
-    /// The most reruns that test the cause, each without some timeline entries or with another seed [default: 4 to 200, by the size of the run]
+    /// The most reruns in the search for the cause, each without some faults or with another seed [default: by the size of the run]
     #[arg(long, value_name = "N", conflicts_with = "event")]
-    // A fault that is cut off prolongs the run, so a shorter rerun without it would prove nothing.
-    #[arg(default_value_if("until", ArgPredicate::IsPresent, "0"))]
     pub(crate) reruns: Option<usize>,
     /// The output format: text or one JSON object
     #[arg(long, value_enum, default_value_t)]

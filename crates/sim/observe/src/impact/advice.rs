@@ -10,13 +10,24 @@ pub struct TriedChange {
     pub overrides: Vec<(String, String)>,
     /// With WAIT: the reply below which a client must treat its write as failed. `with` counts in that way.
     pub awaited_replicas: Option<u32>,
-    /// The number of seeds over which the costs are summed: that of the run, and the next ones.
-    pub seeds: u64,
-    /// The cost of the unchanged scenario.
+    /// The cost of the run.
     pub without: TrialCost,
     /// The cost with the change; `None` if its run cannot be compared, because it was cut short, left out a fault, or
     /// ended in an outage that the unchanged one does not have.
     pub with: Option<TrialCost>,
+    /// The results with other seeds; `None` if none was tried.
+    pub further: Option<FurtherTrials>,
+}
+
+/// The summed costs of other seeds. They have the cause of the run's loss, or else all of its faults.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct FurtherTrials {
+    /// Their number.
+    pub seeds: u64,
+    /// Without the change.
+    pub without: TrialCost,
+    /// With it.
+    pub with: TrialCost,
 }
 
 impl TriedChange {
@@ -27,17 +38,18 @@ impl TriedChange {
         without: TrialCost,
         with: Option<TrialCost>,
     ) -> TriedChange {
-        TriedChange { overrides, awaited_replicas, seeds: 1, without, with }
+        TriedChange { overrides, awaited_replicas, without, with, further: None }
     }
 
-    /// Whether at least a fifth less is lost. Any change shifts the timing, and with it the losses by less than that.
-    /// Keys of the data set weigh more than writes.
+    /// Whether the run loses less, and so do the other seeds if they lose anything.
     pub fn helps(&self) -> bool {
-        let is_less = |with: u64, without: u64| without > 0 && with <= without - without.div_ceil(5);
-        self.with.is_some_and(|with| match self.without.lost_keys {
-            0 => with.lost_keys == 0 && is_less(with.lost_writes, self.without.lost_writes),
-            keys => is_less(with.lost_keys, keys),
-        })
+        self.with.is_some_and(|with| with.is_below(self.without))
+            && self.further.is_none_or(|it| !it.without.has_loss() || it.with.is_below(it.without))
+    }
+
+    /// The other seeds, if they bear out that the change helps.
+    pub fn confirmation(&self) -> Option<FurtherTrials> {
+        self.further.filter(|it| it.with.is_below(it.without))
     }
 }
 
@@ -53,6 +65,23 @@ pub struct TrialCost {
     pub not_served: u64,
     /// The time in which some slot took no write, in ns.
     pub without_writes_ns: u64,
+}
+
+impl TrialCost {
+    /// Whether any key or write is lost.
+    pub const fn has_loss(self) -> bool {
+        self.lost_keys + self.lost_writes > 0
+    }
+
+    /// Whether at least a fifth less is lost. Any change shifts the timing, and with it the losses by less than that.
+    /// Keys of the data set weigh more than writes.
+    fn is_below(self, other: TrialCost) -> bool {
+        let is_less = |own: u64, other: u64| other > 0 && own <= other - other.div_ceil(5);
+        match other.lost_keys {
+            0 => self.lost_keys == 0 && is_less(self.lost_writes, other.lost_writes),
+            keys => is_less(self.lost_keys, keys),
+        }
+    }
 }
 
 impl AddAssign for TrialCost {

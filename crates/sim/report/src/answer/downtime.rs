@@ -138,10 +138,39 @@ fn causes(downtime: &Downtime, run: &Summary) -> String {
     let mut clauses: Vec<String> =
         groups.iter().take(CAUSES_SHOWN).map(|group| cause(group, downtime.until_ns, run)).collect();
     clauses.extend((groups.len() > CAUSES_SHOWN).then(|| "more followed".to_owned()));
+    // The outage may have outlasted all that is told so far, as after a failover that leaves a slot without an owner.
+    let until_ns = |shard: &ShardDowntime| shard.until_ns.unwrap_or(downtime.until_ns);
+    let told_ns = groups.iter().flatten().map(|it| until_ns(it)).max().unwrap_or(0);
+    let rest_ns = downtime.until_ns.saturating_sub(told_ns);
+    if rest_ns >= (downtime.all_slots_ns + NOTABLE_NS).max(downtime.length_ns() / 2) {
+        clauses
+            .extend(downtime.shards.iter().max_by_key(|it| until_ns(it)).map(|it| shard_in_words(it, run)));
+    }
     if (1..downtime.length_ns()).contains(&downtime.all_slots_ns) {
         clauses.push(format!("all slots were down for {}", rounded(downtime.all_slots_ns)));
     }
     clauses.join("; ")
+}
+
+/// `slots 0-5460 had no service from T+20.000s to T+27.391s: n1 was down`.
+pub fn shard_in_words(shard: &ShardDowntime, run: &Summary) -> String {
+    let time = |at_ns| stamp(at_ns, second_digits(run));
+    let until = shard.until_ns.map_or("the end".to_owned(), time);
+    let phases = shard
+        .phases(run.sim_ns)
+        .filter(|it| it.ns.start == shard.from_ns || it.ns.end - it.ns.start >= NOTABLE_NS);
+    let clause = |it: DownPhase<'_>| {
+        format!("{} {}", named(it.master.as_slice(), &run.names), past_tense(it.cause, 1))
+    };
+    let mut clauses = Vec::from_iter(phases.map(clause));
+    clauses.dedup();
+    clauses.truncate(CAUSES_SHOWN + 1);
+    format!(
+        "{} had no service from {} to {until}: {}",
+        slots_or_all(&shard.slots),
+        time(shard.from_ns),
+        clauses.join(", then ")
+    )
 }
 
 /// The clause for shards that went down for the same reason.
@@ -172,6 +201,9 @@ fn cause(shards: &[&ShardDowntime], end_ns: u64, run: &Summary) -> String {
             true => of_all += &format!(", then {did}"),
             false => of_others += &format!("; later {} {did}", named(&nodes, &run.names)),
         }
+    }
+    if !of_all.is_empty() && shards.iter().all(|it| it.last_cause() == (it.master, it.cause)) {
+        of_all += &format!(", then {what} again");
     }
     format!("{} ({slots}) {what}{of_all}{end}{of_others}", named(&masters, &run.names))
 }

@@ -57,6 +57,7 @@ pub fn to_json(run: &Summary) -> Value {
             "faults": impact.healed_faults.iter().map(|it| run.faults[*it].id.as_str()).collect::<Value>(),
         })),
         "repairs": crate::repairs::json(run),
+        "causes": crate::causes::json(run, &impact.causes),
         "advice": crate::advice::json(run),
         "over_time": has_clients.then(|| over_time(impact)),
         "rows": rows(run, false).iter().map(row).collect::<Value>(),

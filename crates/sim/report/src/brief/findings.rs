@@ -1,8 +1,7 @@
-//! The rows that come first below the verdict: the findings that its line does not spell out, and the cause.
+//! The rows that come first below the verdict: the findings that its line does not spell out.
 
 use rcsim_observe::{BinaryReport, Finding, FindingKind, Summary};
 
-use super::Explained;
 use crate::answer::AnswerRow;
 use crate::binaries::crash_lines;
 use crate::human::left_out;
@@ -12,7 +11,6 @@ use crate::time::{second_digits, stamp};
 use crate::verdict::shortfalls;
 
 const FINDINGS_SHOWN: usize = 2;
-const CAUSES_SHOWN: usize = 2;
 
 /// The violated invariants that no known weakness explains, each with its own words.
 pub(super) fn invariants(run: &Summary, binaries: &BinaryReport) -> Option<AnswerRow> {
@@ -41,21 +39,9 @@ pub(super) fn further_misses(run: &Summary) -> Option<AnswerRow> {
     (!lines.is_empty()).then_some(AnswerRow { label: "not met", lines, style: Style::Bad })
 }
 
-/// The cause as the recorded events show it. Without an explanation, only that of a known weakness is at hand.
-pub(super) fn cause(run: &Summary, explanation: Option<&Explained>) -> Option<AnswerRow> {
-    let lines = match explanation {
-        Some(explanation) => Vec::from_iter(explanation.causes.iter().take(CAUSES_SHOWN).cloned()),
-        None => Vec::from_iter(run.findings.iter().find_map(|finding| cause_of_weakness(run, finding))),
-    };
-    (!lines.is_empty()).then_some(AnswerRow { label: "cause", lines, style: Style::Heading })
-}
-
-/// The cause of the first known weakness that kept the cluster from recovering.
-pub(super) fn cause_of_lasting_weakness(run: &Summary) -> Option<String> {
-    let mut lasting = run.findings.iter().filter(|finding| finding.kind == FindingKind::Liveness);
-    lasting.find_map(|finding| cause_of_weakness(run, finding))
-}
-
-fn cause_of_weakness(run: &Summary, finding: &Finding) -> Option<String> {
-    Some(format!("of {}: {}", finding.id, crate::attributions::cause(run, finding)?))
+/// The event by which the first known weakness was recognised.
+pub(super) fn weakness(run: &Summary) -> Option<AnswerRow> {
+    let line =
+        |finding: &Finding| Some(format!("of {}: {}", finding.id, crate::attributions::cause(run, finding)?));
+    Some(AnswerRow::new("how", Style::Heading, run.findings.iter().find_map(line)?))
 }

@@ -1,11 +1,14 @@
 //! The few events that a report on one screen has room for.
 
 use std::collections::BTreeSet;
+use std::mem::discriminant;
 
+use rcsim_observe::impact::{HarmKind, TestedHarm};
 use rcsim_observe::{Event, Record, Summary, Verdict};
 use rcsim_protocol::phrases::agreeing;
 
-use super::{Explained, SCREEN_WIDTH, Topic};
+use super::SCREEN_WIDTH;
+use crate::causes::harm_in_words;
 use crate::fitted::{fitted, wrap_all};
 use crate::human::left_out;
 use crate::narration::{StoryLine, narrate, told_from};
@@ -40,15 +43,22 @@ pub(super) struct Excerpt {
 }
 
 impl Excerpt {
-    /// The steps of the explanation, or else the whole story, its main failover, or the events before its failure. At the
+    /// The story of the first harm, or else the whole story, its main failover, or the events before its failure. At the
     /// standard width it takes at most `room` lines.
-    pub(super) fn of(run: &Summary, explanation: Option<&Explained>, room: usize) -> Excerpt {
-        if let Some(explanation) = explanation {
-            let steps = without_repetitions(explanation.steps.clone(), run);
-            if !steps.is_empty() {
-                let title = format!("what led to {}", explanation.topic.as_ref().map_or("it", Topic::words));
-                return Excerpt::within(run, title, &steps, Interest::Detail, room);
-            }
+    pub(super) fn of(run: &Summary, room: usize) -> Excerpt {
+        if let Some(harm) =
+            run.impact.causes.first().filter(|it| !it.factors.is_empty() && !it.story.is_empty())
+        {
+            let is_alike = |other: &TestedHarm| discriminant(&other.kind) == discriminant(&harm.kind);
+            let topic = match harm.kind {
+                _ if run.impact.causes[1..].iter().any(is_alike) => harm_in_words(run, harm),
+                HarmKind::LostWrites { .. } => "the lost writes".to_owned(),
+                HarmKind::Outage { .. } => "the outage".to_owned(),
+                _ if run.impact.causes.len() == 1 => "the failure".to_owned(),
+                _ => harm_in_words(run, harm),
+            };
+            let steps = without_repetitions(harm.story.clone(), run);
+            return Excerpt::within(run, format!("what led to {topic}"), &steps, Interest::Detail, room);
         }
         let mut records = outline(&run.records);
         let whole = Excerpt::new("story".to_owned(), told_from(&records, run, Interest::Story), 0);

@@ -4,7 +4,7 @@ use rcsim_observe::impact::DownCause;
 use rcsim_observe::{EventKind, LossCause, Summary};
 use rcsim_protocol::Settings;
 use rcsim_protocol::settings::AppendFsync;
-use rcsim_scenario::{Scenario, Span};
+use rcsim_scenario::{Expectation, Scenario, Span};
 
 /// A backlog that holds minutes of heavy writes, in bytes.
 const LARGE_BACKLOG: u64 = 1 << 30;
@@ -94,14 +94,18 @@ fn in_expanded_entries(scenario: &Scenario, suffix: &str, key: &str, value: &str
     ids.map(|id| (format!("timeline.{id}.{key}"), value.to_owned())).collect()
 }
 
-/// WAIT for all replicas, because any of them may take over.
+/// WAIT for all replicas, because any of them may take over. Expectations must then count only the confirmed writes.
 fn wait(scenario: &Scenario) -> Candidate {
     let replicas = u32::from(scenario.cluster.replicas.max(1));
     let overrides = scenario
         .clients
         .iter()
         .map(|client| (format!("clients.{}.wait.replicas", client.name), replicas.to_string()));
-    Candidate { overrides: overrides.collect(), awaited_replicas: Some(replicas) }
+    let counts_all = |it: &Expectation| it.lost_writes().is_some_and(|it| it.confirmed_by < Some(replicas));
+    let expectations = scenario.expect.iter().enumerate().filter(|(_, it)| counts_all(it));
+    let limits =
+        expectations.map(|(index, _)| (format!("expect.{index}.confirmed-by"), replicas.to_string()));
+    Candidate { overrides: overrides.chain(limits).collect(), awaited_replicas: Some(replicas) }
 }
 
 /// The longest block of a master that was down for it.

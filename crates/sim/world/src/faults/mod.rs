@@ -94,6 +94,9 @@ impl Faults {
         let plan = cluster.io.plan.clone();
         let entry = &plan[run.entry];
         cluster.triggers.on_entry_run(run, &plan, cluster.schedule);
+        if cluster.triggers.replay().omits(run) {
+            return cluster.io.release_requests(run.entry, cluster.schedule);
+        }
         let execution = cluster.record_entry_start(run.entry);
         if let Some(program) = entry.program() {
             cluster.io.release_requests(run.entry, cluster.schedule);
@@ -421,7 +424,8 @@ impl Undo {
 /// Resolves the target of a process or machine fault, and records the hosts in the ledger. Real servers are left out
 /// with a warning, because the simulation cannot control their processes.
 fn select_target_hosts(who: &Target, run: EntryRun, cx: &mut ClusterContext<'_>) -> Vec<HostIx> {
-    let mut hosts = cx.members().resolve_target(who, run);
+    let fixed = cx.triggers.replay().sides(run, cx.io);
+    let mut hosts = fixed.map_or_else(|| cx.members().resolve_target(who, run), |sides| sides.concat());
     hosts.retain(|host| {
         let Some(server) = cx.io.real_hosts.server_on_host(*host) else { return true };
         let warning =

@@ -68,7 +68,8 @@ pub(super) fn resolve_and_record_sides(
     run: EntryRun,
     cx: &mut ClusterContext<'_>,
 ) -> Vec<Vec<HostIx>> {
-    let sides = cx.members().resolve_sides(sides, run);
+    let fixed = cx.triggers.replay().sides(run, cx.io);
+    let sides = fixed.unwrap_or_else(|| cx.members().resolve_sides(sides, run));
     cx.ledger.record_sides(run.entry, &sides, direction, cx.io);
     sides
 }

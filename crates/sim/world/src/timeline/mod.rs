@@ -3,6 +3,7 @@
 //! The entries themselves are carried out by `faults` and `terminals`, which borrow a [`ClusterContext`] for that.
 
 mod ledger;
+mod replay;
 mod triggers;
 
 use rcsim_observe::{Event, Place};
@@ -13,6 +14,8 @@ use crate::host::{HostHandle, Hosts, record_event};
 use crate::io::{EntryEdge, Io};
 use crate::view::Members;
 pub(crate) use ledger::{ExecutionId, Ledger};
+pub(crate) use replay::Replay;
+pub use replay::{FixedTargets, ReplayChange};
 pub(crate) use triggers::{TriggerEvent, Triggers};
 
 /// The resources needed to act on the cluster from outside: the nodes' hosts, the network, and the timeline's

@@ -9,6 +9,7 @@ use rcsim_observe::{Event, Place};
 use rcsim_protocol::NodeIx;
 use rcsim_scenario::{Awaited, Edge, Entry, EventFilter, Plan, Target, When};
 
+use super::{Replay, ReplayChange};
 use crate::event::{Schedule, WorldEvent};
 use crate::host::{EventListener, HostList};
 use crate::io::{Io, host_of};
@@ -20,6 +21,7 @@ const POLL_INTERVAL: Span = Span::from_millis(100);
 /// The timeline entries that wait for an event, a cluster state or other entries.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Triggers {
+    replay: Replay,
     /// The entries that wait for an event, by the event's name.
     event_waiters: LiteMap<String, Vec<EventWaiter>>,
     /// The entries that must come after other entries and have not been scheduled yet, by timeline index.
@@ -114,6 +116,25 @@ impl Triggers {
         schedule_next_repetition(run, plan, schedule);
         let followers = self.followers_by_predecessor.remove(&run.entry);
         self.release_followers(followers.unwrap_or_default(), plan, schedule);
+    }
+
+    /// What an experiment has changed about the timeline.
+    pub(crate) fn replay(&self) -> &Replay {
+        &self.replay
+    }
+
+    pub(crate) fn change_replay(&mut self, change: ReplayChange<'_>, plan: &Plan, schedule: &mut Schedule) {
+        match change {
+            ReplayChange::FixTargets(targets) => self.replay.fix_targets(targets),
+            ReplayChange::Omit(executions) => {
+                for &(entry, round) in executions {
+                    self.replay.omit(entry, round);
+                    let followers = self.followers_by_predecessor.remove(&entry);
+                    self.release_followers(followers.unwrap_or_default(), plan, schedule);
+                    self.on_entry_end(entry, plan, schedule);
+                }
+            }
+        }
     }
 
     /// Schedules the entries that come after the end of an entry.

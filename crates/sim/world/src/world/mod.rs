@@ -37,7 +37,7 @@ use crate::terminals::{
     ApplicationsHandle, ApplicationsView, ConnectOutcome, ConnectionStatus, ExternalClient,
     ExternalClientHandle, Terminals,
 };
-use crate::timeline::{ClusterContext, Ledger, Triggers};
+use crate::timeline::{ClusterContext, Ledger, ReplayChange, Triggers};
 use crate::view::{At, BinariesView};
 use crate::zones::Zones;
 pub use start::{start, start_at, start_with_servers};
@@ -125,7 +125,7 @@ impl World {
     /// Starts recording these kinds of details: bus packets, bytes on the wire, fsyncs. This never changes a run.
     pub fn record_details(&mut self, kinds: DetailKinds) {
         if kinds.packets {
-            self.watch_packets();
+            self.io.journal.packets.get_or_insert_default();
         }
         if kinds.wire {
             self.io.network.start_capture();
@@ -150,11 +150,6 @@ impl World {
             messages: self.io.journal.messages.as_mut().map(take).unwrap_or_default(),
             fsyncs: self.io.journal.fsyncs.as_mut().map(take).unwrap_or_default(),
         }
-    }
-
-    /// Starts recording every cluster bus message.
-    pub fn watch_packets(&mut self) {
-        self.io.journal.packets.get_or_insert_default();
     }
 
     /// Takes the cluster bus messages that have been recorded since the last call.
@@ -270,6 +265,11 @@ impl World {
     pub fn add_entries(&mut self, entries: Vec<Entry>, schedule: &mut Schedule) -> Result<(), String> {
         let (faults, mut cx) = self.split_into_parts(schedule);
         faults.append_entries(entries, &mut cx)
+    }
+
+    /// Changes what the timeline will do, for an experiment.
+    pub fn change_replay(&mut self, change: ReplayChange<'_>, schedule: &mut Schedule) {
+        self.triggers.change_replay(change, &self.io.plan, schedule);
     }
 
     /// Whether the timeline entry with this ID has ended; `None` if there is no such entry.

@@ -64,7 +64,7 @@ fn bus_packets_are_framed_so_that_a_fault_drops_only_its_type() {
     let n2 = ScriptedBinary::new([vec![listen(16379)]]);
     let drop = r#"{ "at": "1ms", "network": { "between": ["n1", "n2"], "drop": ["fail"] }, "for": "5s" }"#;
     let mut engine = start(&[&n1, &n2], "", &format!(r#", "timeline": [{drop}]"#));
-    engine.parts().0.watch_packets();
+    engine.parts().0.record_details(rcsim_observe::DetailKinds { packets: true, ..Default::default() });
     let mut world = finish(engine);
     assert_eq!(n2.received(ACCEPTED), [MessageKind::Ping, MessageKind::Pong].map(packet));
     let packets: Vec<_> = world.take_packets().iter().map(|it| (it.kind, it.arrives_ns.is_some())).collect();

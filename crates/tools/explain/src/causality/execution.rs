@@ -2,7 +2,7 @@
 
 use std::ops::RangeInclusive;
 
-use rcsim_observe::{ActionKind, ActionSubject, Event, FaultExecution, FaultLedger, Place};
+use rcsim_observe::{ActionKind, Event, FaultExecution, Place};
 
 use crate::node_states::RecordedRun;
 
@@ -13,7 +13,6 @@ pub(crate) struct Execution<'a> {
     /// The record of its start.
     pub(crate) record: usize,
     pub(crate) number: u32,
-    pub(crate) ledger: &'a FaultLedger,
     /// Its times and its hosts.
     pub(crate) facts: &'a FaultExecution,
     pub(crate) kind: ActionKind,
@@ -25,7 +24,7 @@ impl<'a> Execution<'a> {
         let Event::FaultStarted { fault: number } = run.records[record].event else { return None };
         let ledger = run.summary.faults.get(number as usize)?;
         let facts = ledger.execution_at(run.records[record].at_ns)?;
-        Some(Execution { run, record, number, ledger, facts, kind: ledger.kind? })
+        Some(Execution { run, record, number, facts, kind: ledger.kind? })
     }
 
     /// The last matching one that began up to a time.
@@ -70,17 +69,6 @@ impl<'a> Execution<'a> {
             && side_of(one)
                 .zip(side_of(other))
                 .is_some_and(|(one, other)| one != other || sides.iter().any(|side| side.is_empty()))
-    }
-
-    /// Whether it sends a command with one of these words to a node, or is a program that has the word in its line.
-    pub(crate) fn sends(self, place: Place, words: &[&str]) -> bool {
-        let mut said = self
-            .ledger
-            .says
-            .iter()
-            .flat_map(|says| says.split(|it: char| it.is_whitespace() || ";&|()\"'".contains(it)));
-        (self.is_program() || (self.kind.subject() == ActionSubject::Command && self.hits(place)))
-            && said.any(|it| words.iter().any(|word| it.eq_ignore_ascii_case(word)))
     }
 
     pub(crate) fn is_program(self) -> bool {

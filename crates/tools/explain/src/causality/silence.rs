@@ -15,9 +15,9 @@ const SHORTEST_LOAD_NS: u64 = 1_000_000_000;
 /// Why a node did not answer.
 pub(crate) enum Silence<'a> {
     /// Its process had ended or was paused, with this record.
-    Stopped(Place, usize),
+    Stopped(usize),
     /// It was loading its files, from this record on.
-    Loading(Place, usize),
+    Loading(usize),
     Blocked(BlockGroup),
     /// A network or clock fault was active, or a restart had changed its address.
     Entry(Execution<'a>),
@@ -35,7 +35,7 @@ impl<'a> Silence<'a> {
         let name = run.names.place(place);
         let from_ns = *period.start();
         let until_ns = *period.end();
-        let stopped = |at_ns| down(run, place, at_ns).map(|stop| Silence::Stopped(place, stop));
+        let stopped = |at_ns| down(run, place, at_ns).map(Silence::Stopped);
         let fault = |harm, period| {
             Execution::active(run, period, &|it| it.kind.harm() == Some(harm) && it.separates(&name, host))
                 .map(Silence::Entry)
@@ -72,15 +72,14 @@ impl<'a> Silence<'a> {
         let began =
             run.last_at(place, 0..run.count_until(at_ns), |it| matches!(it, Event::LoadingStarted { .. }))?;
         let end_ns = end_of_load_ns(run, place, began);
-        (end_ns >= at_ns.max(run.records[began].at_ns + SHORTEST_LOAD_NS))
-            .then_some(Silence::Loading(place, began))
+        (end_ns >= at_ns.max(run.records[began].at_ns + SHORTEST_LOAD_NS)).then_some(Silence::Loading(began))
     }
 
     /// The record with which it began, if there is one.
     pub(crate) fn beginning(&self, run: RecordedRun<'_>) -> Option<usize> {
         let blocks = match self {
-            Silence::Stopped(_, stop) => return Some(cause_of_end(run, *stop)),
-            Silence::Loading(_, began) => return Some(*began),
+            Silence::Stopped(stop) => return Some(cause_of_end(run, *stop)),
+            Silence::Loading(began) => return Some(*began),
             Silence::Entry(entry) => return Some(entry.record),
             Silence::Blocked(blocks) => blocks,
         };
@@ -111,7 +110,7 @@ impl<'a> Silence<'a> {
 }
 
 /// When the load that began with a record was finished or cut short.
-pub(crate) fn end_of_load_ns(run: RecordedRun<'_>, place: Place, began: usize) -> u64 {
+fn end_of_load_ns(run: RecordedRun<'_>, place: Place, began: usize) -> u64 {
     let ends = |event: &Event| matches!(event, Event::DataLoaded { .. }) || stops_process(event);
     run.first_at(place, began..run.records.len(), ends).map_or(run.sim_ns, |it| run.records[it].at_ns)
 }

@@ -65,8 +65,7 @@ pub(super) fn of(run: RecordedRun<'_>, finding: &Finding) -> FindingEvidence {
     };
     if finding.id == "S10" {
         let cause = first_loss(run, finding).map(|loss| loss.cause);
-        remarks =
-            lost_writes::of(run, run.losses.iter().filter(|loss| Some(loss.cause) == cause), None).remarks;
+        remarks = lost_writes::of(run, run.losses.iter().filter(|loss| Some(loss.cause) == cause)).remarks;
     }
     let is_traced = match evidence {
         Some(Evidence::Moment(_) | Evidence::NoSuccessor) => !records.is_empty(),
@@ -184,7 +183,17 @@ fn no_successor(run: RecordedRun<'_>, finding: &Finding, before: usize) -> Findi
         finding.places.iter().filter_map(|place| last(run, before, Some(*place), ends)).collect();
     let obstacles = Obstacles::of(run, &refusal::replicas(run, &finding.places, before), finding.at_ns);
     records.extend(&obstacles.records);
-    FindingEvidence { records, remarks: obstacles.reasons(), unknown: None }
+    let remarks = obstacles.clauses().iter().map(|it| format!("how: {it}")).collect();
+    FindingEvidence { records, remarks, unknown: None }
+}
+
+/// What kept the replicas from taking over, if a finding is about a missing failover.
+pub(super) fn obstacles(run: RecordedRun<'_>, finding: &Finding) -> Vec<String> {
+    if !matches!(run.summary.evidence(&finding.id), Some(Evidence::NoSuccessor)) {
+        return Vec::new();
+    }
+    let replicas = refusal::replicas(run, &finding.places, run.count_until(finding.at_ns));
+    Obstacles::of(run, &replicas, finding.at_ns).clauses()
 }
 
 /// The last relevant event at each place of a finding; of the whole world if it names none.

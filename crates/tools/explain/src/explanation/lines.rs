@@ -1,12 +1,12 @@
 //! An explanation as data, for callers that format it themselves.
 
+use rcsim_observe::impact::TestedHarm;
 use rcsim_observe::reason::{AddressSource, Arrival};
 use rcsim_observe::{Event, Record};
-use rcsim_report::brief::Explained;
 use rcsim_report::narration::{StoryLine, narrate};
 use rcsim_report::sentence::Interest;
 
-use super::{Explanation, Mechanism};
+use super::Explanation;
 
 impl Explanation<'_> {
     /// What is explained, as a sentence without capital and full stop.
@@ -19,19 +19,9 @@ impl Explanation<'_> {
         &self.remarks
     }
 
-    /// How the harm came about, without its nodes and times.
-    pub fn mechanism(&self) -> &Mechanism {
-        &self.mechanism
-    }
-
-    /// The main points, for the report on one screen.
-    pub fn in_brief(&self) -> Explained {
-        Explained { topic: self.topic.clone(), causes: self.causes.clone(), steps: self.step_records() }
-    }
-
-    /// Whether it has neither a cause nor steps.
-    pub fn is_empty(&self) -> bool {
-        self.causes.is_empty() && self.causality.is_empty()
+    /// The harms whose causes were searched for.
+    pub fn harms(&self) -> &[TestedHarm] {
+        &self.harms
     }
 
     /// The records of the steps, in order of time.

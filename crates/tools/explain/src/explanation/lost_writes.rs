@@ -25,12 +25,8 @@ pub(super) struct LossEvidence {
     pub(super) records: Vec<usize>,
 }
 
-/// Explains these losses, in groups by cause, acknowledging node and later owner. The class in `told` needs no sentence.
-pub(super) fn of<'a>(
-    run: RecordedRun<'_>,
-    losses: impl Iterator<Item = &'a Loss>,
-    told: Option<LossCause>,
-) -> LossEvidence {
+/// Explains these losses, in groups by cause, acknowledging node and later owner.
+pub(super) fn of<'a>(run: RecordedRun<'_>, losses: impl Iterator<Item = &'a Loss>) -> LossEvidence {
     let mut groups: BTreeMap<(LossCause, Option<Place>, Place), Vec<&Loss>> = BTreeMap::new();
     losses.for_each(|loss| {
         groups.entry((loss.cause, loss.acknowledged_by, loss.owner)).or_default().push(loss)
@@ -42,8 +38,8 @@ pub(super) fn of<'a>(
     let mut evidence = LossEvidence::default();
     for losses in &groups {
         let group = LossGroup::of(run, losses);
-        let cause = format!("cause: {} ({})", group.first.cause.sentence(), group.first.cause.word());
-        if told != Some(group.first.cause) && !evidence.remarks.contains(&cause) {
+        let cause = format!("how: {} ({})", group.first.cause.sentence(), group.first.cause.word());
+        if !evidence.remarks.contains(&cause) {
             evidence.remarks.push(cause);
         }
         evidence.remarks.extend(group.summary(losses));

@@ -17,7 +17,6 @@ use rcsim_observe::reason::{CannotFailover, ManualFailoverKind};
 use rcsim_observe::{Event, Names, Place};
 use rcsim_protocol::{Gather, SharedSort};
 
-use super::cause::Cause;
 use super::event_sequences::{broken_off, last_step_towards};
 use super::refusal;
 use super::worst::SECOND_NS;
@@ -43,9 +42,14 @@ pub(super) struct Obstacles<'a> {
 impl<'a> Obstacles<'a> {
     /// The obstacles of the nodes at these places up to a time.
     pub(super) fn of(run: RecordedRun<'a>, places: &[Place], until_ns: u64) -> Self {
+        Obstacles::since(run, places, 0, until_ns)
+    }
+
+    /// The same without the attempts that had ended before `from_ns`.
+    pub(super) fn since(run: RecordedRun<'a>, places: &[Place], from_ns: u64, until_ns: u64) -> Self {
         let mut obstacles = Obstacles::default();
         for place in places.iter().take(REPLICAS_EXAMINED) {
-            Replica::new(run, *place, 0, until_ns).examine(&mut obstacles);
+            Replica::new(run, *place, from_ns, until_ns).examine(&mut obstacles);
         }
         obstacles
     }
@@ -126,43 +130,15 @@ impl<'a> Obstacles<'a> {
         obstacles
     }
 
-    /// What kept a replica from replacing its master in a period, in ns, in the short wording. An obstacle may be gone
-    /// before the end, or only result from an earlier one, so the replica is examined at several times.
-    pub(super) fn during(
-        run: RecordedRun<'a>,
-        replica: Place,
-        master: Place,
-        from_ns: u64,
-        until_ns: u64,
-    ) -> Option<Cause> {
-        let mut all = Obstacles::default();
-        for quarters in 1..=4 {
-            Replica::new(run, replica, from_ns, from_ns + (until_ns - from_ns) / 4 * quarters)
-                .examine(&mut all);
-        }
-        let mut kinds = Vec::new();
-        let mut cause = None;
-        for (replica, obstacle) in &all.found {
-            let kind = std::mem::discriminant(obstacle);
-            if !kinds.contains(&kind)
-                && let Some(short) = obstacle.short(*replica, master)
-            {
-                kinds.push(kind);
-                cause = Some(short.after(cause));
-            }
-        }
-        cause
-    }
-
-    /// The obstacles as remarks, in the long wording.
+    /// The obstacles as remarks.
     pub(super) fn reasons(&self) -> Vec<String> {
-        self.causes().iter().map(|it| format!("cause: {it}")).collect()
+        self.clauses().iter().map(|it| format!("cause: {it}")).collect()
     }
 
     /// The same without their label.
-    pub(super) fn causes(&self) -> Vec<String> {
+    pub(super) fn clauses(&self) -> Vec<String> {
         let mut seen = BTreeSet::new();
-        let all = self.found.iter().flat_map(|(replica, obstacle)| obstacle.long(*replica));
+        let all = self.found.iter().flat_map(|(replica, obstacle)| obstacle.clauses(*replica));
         all.filter(|it| seen.insert(it.clone())).collect()
     }
 

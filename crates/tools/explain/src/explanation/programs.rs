@@ -14,11 +14,8 @@ const FAILURES_NAMED: usize = 3;
 /// The lost writes and the last failed requests of an application up to a time, and the faults behind them.
 pub(super) fn evidence(run: RecordedRun<'_>, application: &Application, at_ns: u64) -> FindingEvidence {
     let Application { name, client, .. } = application;
-    let lost = lost_writes::of(
-        run,
-        run.losses.iter().filter(|it| it.client == *client && it.noticed_ns <= at_ns),
-        None,
-    );
+    let lost =
+        lost_writes::of(run, run.losses.iter().filter(|it| it.client == *client && it.noticed_ns <= at_ns));
     let mut records = lost.records;
     let mut remarks = lost.remarks;
     let failures = run.client_failures.iter().filter(|it| it.client == *client && it.first_ns <= at_ns);

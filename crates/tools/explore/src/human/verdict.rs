@@ -2,13 +2,14 @@
 
 use std::cmp::Reverse;
 
-use rcsim_observe::{FindingKind, Verdict};
+use rcsim_observe::{FindingKind, LossCause, Names, Verdict};
 use rcsim_protocol::SharedSort;
 use rcsim_protocol::phrases::{agreeing, counted_with_commas, with_commas};
+use rcsim_report::masked;
 
 use super::example_text;
 use crate::outcome::{RunConclusion, Weight};
-use crate::signature::Signature;
+use crate::signature::{Cause, Signature};
 use crate::sweep::{SweepStop, Swept};
 use crate::tally::{FindingGroup, Tally};
 
@@ -25,9 +26,13 @@ impl<'a> Example<'a> {
         let mut all = Vec::from_iter(
             tally.of_weight(Weight::Counts).map(|(signature, group)| Example { signature, group }),
         );
-        all.shared_sort_by_key(|Example { group, .. }| {
+        // Of the groups of one expectation or invariant, the largest stands for the sweep.
+        let of_gravest_seed =
+            tally.of_weight(Weight::Counts).filter(|(_, it)| Some(it.runs.first_seed) == gravest_seed);
+        let gravest = Vec::from_iter(of_gravest_seed.map(|(signature, _)| &signature.id));
+        all.shared_sort_by_key(|Example { signature, group }| {
             let is_open = group.worst.as_ref().is_some_and(|(_, shortfall)| shortfall.is_open);
-            let is_gravest = Some(group.runs.first_seed) == gravest_seed;
+            let is_gravest = gravest.contains(&&signature.id);
             let is_safety = group.kind == FindingKind::Safety;
             let is_expectation = group.kind == FindingKind::Expectation;
             (is_open, Reverse((is_safety, is_gravest, is_expectation, group.runs.count)))
@@ -43,10 +48,20 @@ impl<'a> Example<'a> {
     /// What happened with that seed, and the code of the finding.
     pub(super) fn text(&self) -> String {
         match (&self.group.worst, self.signature.weakness()) {
-            (Some((_, shortfall)), _) => format!("{} ({})", shortfall.clause(), self.signature.id),
+            (Some((_, shortfall)), _) => {
+                let class = self.loss_class().map(|it| format!("; the first because {}", it.sentence()));
+                format!("{} ({}){}", shortfall.clause(), self.signature.id, class.unwrap_or_default())
+            }
             (None, Some(name)) => format!("{} ({}, W-{name})", self.bare_example(), self.signature.id),
             (None, None) => format!("{} ({})", self.bare_example(), self.signature.id),
         }
+    }
+
+    /// The class of the first lost write, which sets the groups of one expectation apart. Stored results have only the case.
+    fn loss_class(&self) -> Option<LossCause> {
+        let Cause::Case(case) = &self.signature.cause else { return None };
+        let is_named = |sentence: &str| case.ends_with(&masked(sentence, &Names::default()));
+        LossCause::ALL.iter().find(|(.., sentence)| is_named(sentence)).map(|(class, ..)| *class)
     }
 
     fn bare_example(&self) -> String {

@@ -63,7 +63,7 @@ impl<'a> ShrinkState<'a> {
             return false;
         }
         // The candidate is invalid, for example because it refers to something that was removed.
-        if rcsim_scenario::parse(&text, "candidate", &rcsim_runner::vocabulary()).is_err() {
+        if !is_valid(&text) {
             return false;
         }
         let is_shown = self.run(&candidate);
@@ -72,12 +72,6 @@ impl<'a> ShrinkState<'a> {
             (self.progress)(ScenarioSize::of(&self.smallest), self.runs);
         }
         is_shown
-    }
-
-    /// Whether the smallest scenario also shows the finding with another seed. It keeps its own.
-    pub(super) fn is_shown_with_seed(&mut self, seed: u64) -> bool {
-        let candidate = Scenario { seed: Some(seed), ..self.smallest.clone() };
-        candidate == self.smallest || !self.is_over() && self.run(&candidate)
     }
 
     fn run(&mut self, candidate: &Scenario) -> bool {
@@ -125,6 +119,11 @@ impl<'a> ShrinkState<'a> {
             piece /= 2;
         }
     }
+}
+
+/// Whether the text of a scenario can be read back.
+pub(super) fn is_valid(text: &str) -> bool {
+    rcsim_scenario::parse(text, "candidate", &rcsim_runner::vocabulary()).is_ok()
 }
 
 /// Whether a candidate keeps the user's programs, their cluster and their time. An exit status does not tell why a program

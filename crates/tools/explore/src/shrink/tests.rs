@@ -190,21 +190,3 @@ fn a_reply_that_the_finding_does_not_need_is_not_left_to_go_stale() {
         assert_eq!((left.timeline.len(), left.to_json().contains("reply")), (1, keeps_reply));
     }
 }
-
-/// The finding needs the crash of n1, and either the pause with seed 1 or seed 5 without it.
-#[test]
-fn a_fault_that_only_brought_luck_goes_with_another_seed() {
-    let mut scenario = Scenario { seed: Some(1), ..Scenario::named("luck") };
-    scenario.timeline = vec![crash(0, "n2", 1_000), crash(1, "n1", 2_000)];
-    let needed = scenario.timeline[1].id.clone();
-    let mut show = |candidate: &Scenario| {
-        let lucky_seed = if candidate.timeline.len() == 2 { 1 } else { 5 };
-        Some(candidate.timeline.iter().any(|entry| entry.id == needed) && candidate.seed == Some(lucky_seed))
-    };
-    let mut progress = |_, _| ();
-    let mut bench = ShrinkState::new(scenario, 500, &mut show, &mut progress);
-    parts::entries(&mut bench);
-    assert_eq!(bench.scenario().timeline.len(), 2);
-    assert!(luck::faults(&mut bench));
-    assert_eq!((bench.scenario().timeline.len(), bench.scenario().seed), (1, Some(5)));
-}

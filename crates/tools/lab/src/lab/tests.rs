@@ -290,6 +290,8 @@ fn the_footer_names_lost_writes_and_why_explains_them() {
     assert!(row["fine"] == false && row["lines"][0].as_str().is_some_and(|it| it.contains(&lost)), "{row}");
     let answer = ask(&mut lab, json!({ "ask": "why", "scenario": scenario, "until": 0, "losses": true }));
     assert_eq!(answer["title"], format!("why {lost} were lost"));
+    let cause = answer["remarks"][0].as_str().unwrap_or_default();
+    assert!(cause.starts_with("cause: ") && cause.ends_with("[partition-1: for 4s]"), "{answer:#}");
 }
 
 #[test]

@@ -96,7 +96,7 @@ pub(super) fn explain_election<'a>(
         .collect();
     if !silent.is_empty() && votes < electorate.needed() {
         let faults = causes_of_silence(replica, &silent, attempt.end_ns(replica).min(at_ns + ANSWER_NS));
-        found.add(replica, Obstacle::SilentVoters { started, electorate, voters: silent }, faults);
+        found.add(replica, Obstacle::SilentVoters { electorate, voters: silent }, faults);
     }
 }
 

@@ -1,24 +1,17 @@
-//! The kinds of obstacles to a promotion. Each has a long wording for the question "why not", and one that decides the
-//! length of an outage also has a short one.
+//! The kinds of obstacles to a promotion, and their wording.
 
 use std::ops::Range;
 
-use rcsim_observe::reason::{CannotFailover, Departure, PromotionCause, VoteDenied};
-use rcsim_observe::{ActionKind, Event, Place};
-use rcsim_protocol::phrases::counted;
+use rcsim_observe::reason::PromotionCause;
+use rcsim_observe::{Event, Place};
 use rcsim_protocol::{Epoch, NodeIx, Offset, SharedSort};
 use rcsim_report::candidacy::Candidacy;
 use rcsim_report::narration::{named, shortened_list};
 use rcsim_report::reason_text;
-use rcsim_report::time::{length, rounded};
+use rcsim_report::time::length;
 
 use super::Replica;
-use crate::causality::Execution;
-use crate::explanation::cause::Cause;
-use crate::explanation::mechanism::Link;
 use crate::explanation::text;
-use crate::explanation::worst::quotes::{self, settings};
-use crate::explanation::worst::{SECOND_NS, links, silence};
 use crate::node_states::{Absence, Electorate, PasswordMismatch};
 
 /// What stood between a replica and its promotion. A `usize` is the index of a record, unless it counts votes.
@@ -83,7 +76,6 @@ pub(super) enum Obstacle<'a> {
         refusals: Vec<usize>,
     },
     SilentVoters {
-        started: usize,
         electorate: &'a Electorate,
         voters: Vec<NodeIx>,
     },
@@ -110,7 +102,7 @@ pub(super) enum Obstacle<'a> {
 
 impl Obstacle<'_> {
     /// The sentences that answer why the replica was not promoted.
-    pub(super) fn long(&self, replica: Replica<'_>) -> Vec<String> {
+    pub(super) fn clauses(&self, replica: Replica<'_>) -> Vec<String> {
         let run = replica.run;
         let name = replica.name();
         let names = replica.names();
@@ -150,7 +142,7 @@ impl Obstacle<'_> {
             Obstacle::Unsynced { master, since } => unsynced(replica, &node(master), *since),
             Obstacle::Password { master, mismatch } => {
                 let of = node(master);
-                format!("{of} refuses to sync with {name}: {}", links::passwords(*mismatch, &name, &of))
+                format!("{of} refuses to sync with {name}: {}", passwords(*mismatch, &name, &of))
             }
             Obstacle::MasterStopped { master, stop } => {
                 format!("{} stopped at {}", names.place(*master), time(stop))
@@ -165,7 +157,7 @@ impl Obstacle<'_> {
                     format!("{name} asked for votes in epoch {epoch} at {at}, and got {votes}{needed}");
                 return [vec![asked], text::decided(run, refusals)].concat();
             }
-            Obstacle::SilentVoters { electorate, voters, .. } => {
+            Obstacle::SilentVoters { electorate, voters } => {
                 let why = absences(replica, electorate, voters);
                 format!("no vote of {} reached {name} in time{why}", nodes(replica, voters))
             }
@@ -179,71 +171,6 @@ impl Obstacle<'_> {
                 not_caught_up(&name, &node(master), *has_paused, *offset)
             }
         }]
-    }
-
-    /// A clause with its setting and its fault; `None` if the obstacle only details another one, or is part of any failover.
-    pub(super) fn short(&self, replica: Replica<'_>, master: Place) -> Option<Cause> {
-        let Replica { run, place, from_ns, until_ns, .. } = replica;
-        let name = replica.name();
-        let of = run.names.place(master);
-        let silent = |voters: &[NodeIx], at_ns: u64| {
-            let mut others = voters.iter().filter_map(|it| run.place_of(*it)).filter(|it| *it != master);
-            others.find_map(|it| {
-                silence::of(run, it, &name, at_ns..=at_ns + SECOND_NS)
-                    .or_else(|| silence::new_address(run, it, at_ns))
-            })
-        };
-        let as_long = |records: Option<usize>| Cause::new(self.long(replica).concat(), records);
-        Some(match self {
-            Obstacle::Down(stop) => Cause::new(format!("the replica of {of}, {name}, was down too"), [])
-                .telling(Link::ReplicaDown)
-                .join(": ", Some(silence::of_stop(run, place, *stop))),
-            Obstacle::NewIdentity(mismatch) => new_identity(replica, &of, *mismatch)?,
-            Obstacle::NoMajority(it) if it.voters.len() == 1 => as_long(None).telling(Link::NoMajority),
-            Obstacle::NoMajority(it) => {
-                let reached = it.reachable();
-                let all = counted(it.voters.len(), "master");
-                let needed = it.needed();
-                let moved = it.voters.iter().any(|(_, absence)| *absence == Some(Absence::Moved));
-                Cause::new(
-                    format!("no majority: {name} reached {reached} of {all}, and a failover needs {needed}"),
-                    [],
-                )
-                .telling(Link::NoMajority)
-                .join("; ", moved.then(|| Cause::new(format!("{name} had outdated addresses"), [])))
-                .join("; ", silent(&it.absent(), it.at_ns))
-            }
-            Obstacle::Banned(ban) => match run.records[*ban].event {
-                Event::CannotFailover { why: CannotFailover::DataAge { .. } } => {
-                    let factor = settings(run, place, until_ns, &["cluster-replica-validity-factor"]);
-                    let started = run.last_at(place, run.count_until(from_ns)..*ban, |it| {
-                        matches!(it, Event::Started { .. })
-                    });
-                    let at_ns = started.map_or(from_ns.saturating_sub(1), |it| run.records[it].at_ns);
-                    Cause::new(format!("{name} was too stale to elect{factor}"), [*ban])
-                        .telling(Link::StaleReplica)
-                        .join("; ", links::why_behind(run, place, master, at_ns))
-                }
-                _ => as_long(Some(*ban)),
-            },
-            Obstacle::FewVotes { started, refusals, .. } => lost_election(replica, *started, refusals)?,
-            Obstacle::SilentVoters { started, voters, .. } => silent(voters, run.records[*started].at_ns)?,
-            Obstacle::FailUnheard { marked, .. } if run.records[*marked].at_ns + SECOND_NS < until_ns => {
-                as_long(Some(*marked))
-            }
-            Obstacle::Loading(_) => as_long(None),
-            Obstacle::NotCaughtUp { has_paused, offset, .. } => {
-                let text = match (offset, has_paused) {
-                    (Some(_), _) => format!("{name} did not catch up with {of} in time"),
-                    (None, true) => format!("{name} did not learn the offset at which {of} had paused"),
-                    (None, false) => format!("{of} did not pause its clients for the failover of {name}"),
-                };
-                let behind = silence::of(run, master, &name, from_ns..=until_ns)
-                    .or_else(|| links::why_behind(run, place, master, until_ns));
-                Cause::new(text, []).join(": ", behind)
-            }
-            _ => return None,
-        })
     }
 }
 
@@ -288,73 +215,11 @@ fn not_caught_up(name: &str, master: &str, has_paused: bool, offset: Option<Offs
     }
 }
 
-/// The master has come back with another node ID, which the record `mismatch` shows.
-fn new_identity(replica: Replica<'_>, master: &str, mismatch: usize) -> Option<Cause> {
-    let run = replica.run;
-    let name = replica.name();
-    let Event::IdMismatch { got, .. } = run.records[mismatch].event else { return None };
-    let is_restart = |it: Execution<'_>| {
-        it.kind == ActionKind::Restart && run.place_of(got).is_some_and(|got| it.hits(got))
-    };
-    let restart = Execution::last(run, run.records[mismatch].at_ns, &is_restart);
-    let text = format!(
-        "another node ID answered at the address of {master}, so {name} dropped that address and did not suspect the old ID"
-    );
-    Some(Cause::new(text, [mismatch]).telling(Link::NewIdentity).after(restart.map(Execution::cause)))
-}
-
-/// Why an election brought no promotion, and when the next one began (EL-6); `None` if it was won later, or had only begun.
-fn lost_election(replica: Replica<'_>, started: usize, refusals: &[usize]) -> Option<Cause> {
-    let Replica { run, place, .. } = replica;
-    let name = replica.name();
-    let at_ns = run.records[started].at_ns;
-    let decides = |it: &Event| matches!(it, Event::ElectionStarted { .. } | Event::ElectionWon { .. });
-    let next = run.first_at(place, started + 1..run.records.len(), decides).map(|it| &run.records[it]);
-    if replica.until_ns < at_ns + SECOND_NS / 10
-        || next.is_some_and(|it| matches!(it.event, Event::ElectionWon { .. }))
-    {
-        return None;
-    }
-    let reasons = refusals.iter().filter_map(|it| match run.records[*it].event {
-        Event::VoteDenied { why, .. } => Some(why),
-        _ => None,
-    });
-    let (taken, others): (Vec<VoteDenied>, Vec<VoteDenied>) =
-        reasons.partition(|why| matches!(why, VoteDenied::AlreadyVoted { .. }));
-    let text = match others.first() {
-        _ if taken.len() > others.len() => "replicas split the votes".to_owned(),
-        Some(why) => format!("{name} was refused votes: {}", reason_text::vote_denied(*why)),
-        None => format!("too few votes reached {name} in time"),
-    };
-    let retry =
-        next.filter(|it| matches!(it.event, Event::ElectionStarted { manual: false, .. })).map(|it| {
-            let timeout = settings(run, place, at_ns, &["cluster-node-timeout"]);
-            Cause::new(format!("{name} asked again after {}{timeout}", rounded(it.at_ns - at_ns)), [])
-        });
-    let behind = refusals.iter().find_map(|refusal| behind_refusal(replica, *refusal));
-    let lost = Cause::new(text, [*refusals.first().unwrap_or(&started)]).telling(Link::LostElection);
-    Some(lost.after(behind).join("; ", retry))
-}
-
-/// The entry that gave a voter its reason to refuse, where the records show one.
-fn behind_refusal(replica: Replica<'_>, refusal: usize) -> Option<Cause> {
-    let run = replica.run;
-    let record = &run.records[refusal];
-    let voter = record.place?;
-    let Event::VoteDenied { why, .. } = record.event else { return None };
-    match why {
-        VoteDenied::UnknownMaster => {
-            let master = run.states.at(replica.place, record.at_ns)?.master?;
-            let forgets =
-                |event: &Event| *event == Event::NodeRemoved { node: master, why: Departure::Forget };
-            let forgotten = run.last_at(voter, 0..refusal, forgets)?;
-            Some(quotes::command(run, voter, &["forget"], run.records[forgotten].at_ns)?.citing(forgotten))
-        }
-        VoteDenied::Starting => {
-            let is_restart = |it: Execution<'_>| it.kind == ActionKind::Restart && it.hits(voter);
-            Execution::last(run, record.at_ns, &is_restart).map(Execution::cause)
-        }
-        _ => None,
+fn passwords(mismatch: PasswordMismatch, name: &str, of: &str) -> String {
+    match mismatch {
+        PasswordMismatch::Missing => format!("{of} has a requirepass, and {name} has no masterauth"),
+        PasswordMismatch::Wrong => format!("the masterauth of {name} is not the requirepass of {of}"),
+        PasswordMismatch::Unwanted => format!("{name} has a masterauth, and {of} has no requirepass"),
     }
 }
 

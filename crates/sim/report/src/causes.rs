@@ -1,0 +1,278 @@
+//! The causes of a run's harms, in words and as JSON. Every clause is a record of the run or the result of an experiment.
+
+use rcsim_observe::impact::{Executed, Factor, HarmKind, Odds, SearchOutcome, TestedHarm};
+use rcsim_observe::summary::Millis;
+use rcsim_observe::{ActionKind, Event, FindingKind, Record, Summary};
+use rcsim_protocol::phrases::{agreeing, counted, counted_with_commas, with_commas};
+use serde_json::{Value, json};
+
+use crate::answer::AnswerRow;
+use crate::ending::slots_or_all;
+use crate::narration::{named, narrate};
+use crate::paint::Style;
+use crate::sentence::Interest;
+use crate::time::{millis_json, rounded, second_digits, stamp};
+
+/// The most factors of a cause that are named without details.
+const FACTORS_SHOWN: usize = 5;
+
+/// For each harm that was tested, its cause, how it came about, and how the cause was tested.
+pub fn rows(run: &Summary, harms: &[TestedHarm], has_details: bool) -> Vec<AnswerRow> {
+    let mut rows = Vec::new();
+    let mut untested = 0;
+    for (index, harm) in harms.iter().enumerate() {
+        let is_open = harm.factors.is_empty()
+            && matches!(harm.outcome, SearchOutcome::NotTried | SearchOutcome::OutOfBudget);
+        if index > 0 && is_open {
+            untested += 1;
+            continue;
+        }
+        let topic =
+            if harms.len() > 1 { format!("of {}: ", harm_in_words(run, harm)) } else { String::new() };
+        let is_repeated = index > 0
+            && harm.has_cause()
+            && harms[index - 1].has_cause()
+            && harms[index - 1].factors == harm.factors;
+        if is_repeated {
+            rows.push(AnswerRow::new("cause", Style::Heading, format!("{topic}the same")));
+            continue;
+        }
+        let mut own = rows_of_harm(run, harm, has_details);
+        if let Some(first) = own.first_mut() {
+            first.lines[0].insert_str(0, &topic);
+        }
+        rows.extend(own);
+    }
+    if untested > 0 && !rows.is_empty() {
+        rows.push(AnswerRow::new(
+            "not tested",
+            Style::Doubt,
+            format!("{}; there may be further causes", counted(untested, "more harm")),
+        ));
+    }
+    rows
+}
+
+fn rows_of_harm(run: &Summary, harm: &TestedHarm, has_details: bool) -> Vec<AnswerRow> {
+    let row = |label, line: String| Some(AnswerRow::new(label, Style::Heading, line));
+    let doubt = |label, line: String| Some(AnswerRow::new(label, Style::Doubt, line));
+    let factors = || factors_in_words(run, &harm.factors, has_details);
+    let narrowed = |why: String| match harm.factors.len() {
+        0 => doubt("not tested", format!("the cause is not known, because {why}")),
+        _ => doubt(
+            "narrowed",
+            format!("this is enough, but some of it may not matter, because {why}: {}", factors()),
+        ),
+    };
+    let how = if harm.how.is_empty() { None } else { row("how", harm.how.join("; ")) };
+
+    let rows = match harm.outcome {
+        SearchOutcome::Cause { odds, hits_without, has_second_way } => {
+            let second = if has_second_way {
+                "; this run also has a second way to it, which remains without this cause"
+            } else {
+                ""
+            };
+            [
+                row("cause", factors()),
+                how,
+                row("tested", test_in_words(run, harm, odds, hits_without) + second),
+            ]
+        }
+        SearchOutcome::NoFactor(odds) => {
+            let line = format!(
+                "it needs no fault and no other action: without them, it happens {}",
+                odds_in_words(odds)
+            );
+            [None, how, row("tested", line)]
+        }
+        SearchOutcome::Rare(odds) => {
+            [narrowed(format!("it happens only {}", odds_in_words(odds))), how, None]
+        }
+        SearchOutcome::OutOfBudget => [narrowed("the budget for experiments ended".to_owned()), how, None],
+        SearchOutcome::NotRepeated => {
+            [narrowed("it did not happen again in an experiment".to_owned()), how, None]
+        }
+        SearchOutcome::NotTried => [None, how, None],
+    };
+    rows.into_iter().flatten().collect()
+}
+
+/// The harm as a noun phrase.
+pub fn harm_in_words(run: &Summary, harm: &TestedHarm) -> String {
+    let at = time(run, harm.at_ns);
+    match &harm.kind {
+        HarmKind::LostWrites { count, owner, .. } => {
+            format!(
+                "the {} missing on {} at {at}",
+                counted_with_commas(*count, "write"),
+                run.names.place(*owner)
+            )
+        }
+        HarmKind::LostKeys { count, owner } => {
+            format!(
+                "the {} missing on {} at {at}",
+                counted_with_commas(*count, "key"),
+                run.names.place(*owner)
+            )
+        }
+        HarmKind::Outage { slots, from_ns, .. } => {
+            format!("the outage of {} from {}", slots_or_all(slots), time(run, *from_ns))
+        }
+        HarmKind::Event(record) => {
+            let node = record.place.map(|it| format!(" on {}", run.names.place(it))).unwrap_or_default();
+            format!("the event `{}`{node} at {at}", record.event.name())
+        }
+        HarmKind::Finding(id)
+            if run.findings.iter().any(|it| it.id == *id && it.kind == FindingKind::Expectation) =>
+        {
+            format!("the missed expectation {id}")
+        }
+        HarmKind::Finding(id) => format!("the violation of {id}"),
+        HarmKind::Other(words) => words.clone(),
+    }
+}
+
+fn test_in_words(run: &Summary, harm: &TestedHarm, odds: Odds, hits_without: u64) -> String {
+    let roles = match harm.masters.len() {
+        0 => String::new(),
+        count => {
+            let master = agreeing(count, "master", "masters");
+            format!(", and {} as {master} as in this run", named(&harm.masters, &run.names))
+        }
+    };
+    let needed = harm.factors.iter().filter(|it| !matches!(it, Factor::Defeated(_))).count();
+    let (only, one) = match needed {
+        1 => ("this", "it"),
+        2 => ("these", "either"),
+        _ => ("these", "any one of them"),
+    };
+    let without = match (odds.hits, hits_without) {
+        (0, 0) => "never".to_owned(),
+        (_, 0) => "in none".to_owned(),
+        (_, hits) if needed == 1 => format!("in {hits}"),
+        (_, hits) => format!("in at most {hits}"),
+    };
+    format!("with only {only}{roles}, it happens {}; without {one}, {without}", odds_in_words(odds))
+}
+
+fn odds_in_words(Odds { seeds, hits }: Odds) -> String {
+    match hits {
+        0 => format!("with this seed, and in none of {seeds} others"),
+        _ => format!("in {hits} of {seeds} other seeds"),
+    }
+}
+
+fn factors_in_words(run: &Summary, factors: &[Factor], has_details: bool) -> String {
+    let (defeated, needed): (Vec<&Factor>, Vec<&Factor>) =
+        factors.iter().partition(|it| matches!(it, Factor::Defeated(_)));
+    let shown = if has_details { needed.len() } else { needed.len().min(FACTORS_SHOWN) };
+    let clause = |factor: &&Factor| match factor {
+        Factor::Safeguard(rule) => format!("the safeguard {} is switched off", rule.name()),
+        Factor::Entry(executions) => entry_in_words(run, executions),
+        Factor::Defeated(executions) => format!("in spite of this: {}", entry_in_words(run, executions)),
+    };
+    let mut clauses = Vec::from_iter(needed[..shown].iter().map(clause));
+    clauses
+        .extend((shown < needed.len()).then(|| format!("and {} more (-v shows them)", needed.len() - shown)));
+    clauses.extend(defeated.iter().map(clause));
+    clauses.join("; ")
+}
+
+/// `n1 is killed (kill -9) at T+36.377s [crash-1], and restarted 3.62s later`.
+fn entry_in_words(run: &Summary, executions: &[Executed]) -> String {
+    let start_ns = |it: &Executed| run.faults[it.fault].executions[it.round].start_ns;
+    let first = executions[0];
+    let last = executions[executions.len() - 1];
+    let record = Record {
+        at_ns: start_ns(&first),
+        place: None,
+        event: Event::FaultStarted { fault: first.fault as u32 },
+    };
+    let lines = narrate(std::slice::from_ref(&record), &run.names, &run.faults, Interest::Trace);
+    let deed = format!("{} at {} {}", lines[0].clause(), time(run, record.at_ns), tag(run, first.fault));
+
+    if last.fault != first.fault {
+        let is_implied =
+            values(run, last.fault).is_empty() && run.faults[last.fault].id.ends_with("-restart");
+        let tag = if is_implied { String::new() } else { format!(" {}", tag(run, last.fault)) };
+        format!("{deed}, and restarted {} later{tag}", rounded(start_ns(&last) - record.at_ns))
+    } else if last != first {
+        format!("{deed}, {} times in all", with_commas(executions.len() as u64))
+    } else {
+        deed
+    }
+}
+
+/// `[disk-1: fsync stall, for 6s]`.
+fn tag(run: &Summary, fault: usize) -> String {
+    let id = &run.faults[fault].id;
+    match values(run, fault) {
+        values if values.is_empty() => format!("[{id}]"),
+        values => format!("[{id}: {}]", values.join(", ")),
+    }
+}
+
+fn values(run: &Summary, fault: usize) -> Vec<String> {
+    // The length of a `stop` is only its grace period.
+    if run.faults[fault].kind == Some(ActionKind::Stop) {
+        return Vec::new();
+    }
+    let keys = run.circumstances.values.iter().filter_map(|it| it.faults.get(fault)).flatten();
+    keys.map(|(key, value)| format!("{key} {value}")).collect()
+}
+
+fn time(run: &Summary, at_ns: u64) -> String {
+    stamp(at_ns, second_digits(run))
+}
+
+/// The value of the key `causes`.
+pub fn json(run: &Summary, harms: &[TestedHarm]) -> Value {
+    harms.iter().map(|harm| harm_json(run, harm)).collect()
+}
+
+fn harm_json(run: &Summary, harm: &TestedHarm) -> Value {
+    let millis = |ns: u64| millis_json(Millis::from_ns(ns));
+    let (result, odds, hits_without, has_second_way) = match harm.outcome {
+        SearchOutcome::Cause { odds, hits_without, has_second_way } => {
+            ("cause", Some(odds), Some(hits_without), has_second_way)
+        }
+        SearchOutcome::NoFactor(odds) => ("no-fault", Some(odds), None, false),
+        SearchOutcome::Rare(odds) => ("rare", Some(odds), None, false),
+        SearchOutcome::OutOfBudget => ("out-of-budget", None, None, false),
+        SearchOutcome::NotRepeated => ("not-repeated", None, None, false),
+        SearchOutcome::NotTried => ("not-tried", None, None, false),
+    };
+    let kind = match harm.kind {
+        HarmKind::LostWrites { .. } => "lost-writes",
+        HarmKind::LostKeys { .. } => "lost-keys",
+        HarmKind::Outage { .. } => "outage",
+        HarmKind::Event(_) => "event",
+        HarmKind::Finding(_) => "finding",
+        HarmKind::Other(_) => "other",
+    };
+    let execution = |it: &Executed| {
+        let ledger = &run.faults[it.fault];
+        json!({ "id": ledger.id, "at_ms": millis(ledger.executions[it.round].start_ns) })
+    };
+    let entries = |is_defeated: bool| {
+        let factors = harm.factors.iter().filter(|it| matches!(it, Factor::Defeated(_)) == is_defeated);
+        factors.flat_map(Factor::executions).map(execution).collect::<Value>()
+    };
+    let safeguard = |it: &Factor| if let Factor::Safeguard(rule) = it { Some(rule.name()) } else { None };
+    json!({
+        "harm": harm_in_words(run, harm),
+        "kind": kind,
+        "at_ms": millis(harm.at_ns),
+        "result": result,
+        "entries": entries(false),
+        "safeguards": harm.factors.iter().filter_map(safeguard).collect::<Value>(),
+        "in_spite_of": entries(true),
+        "masters": harm.masters.iter().map(|it| run.names.place(*it)).collect::<Value>(),
+        "seeds": odds.map(|it| it.seeds),
+        "hits": odds.map(|it| it.hits),
+        "hits_without": hits_without,
+        "second_way": has_second_way,
+        "how": harm.how,
+    })
+}

@@ -1,0 +1,159 @@
+//! Splits the failure of a run into harms, each of which may have a cause of its own.
+
+use rcsim_observe::impact::Downtime;
+use rcsim_observe::{Finding, FindingKind, Record, Summary, Verdict};
+use rcsim_scenario::{Count, EventFilter, Expectation, LostWrites, State, Target};
+
+use super::FinishedRun;
+use super::harm::{Harm, shards_down_at, slack_ns};
+use crate::expectations::{REPLY_ID, expectation_of_finding};
+use crate::story::StoryFilter;
+use crate::verdict::{Excuse, excuse};
+
+/// The finding that decides the verdict, or else a known weakness, or else one that the scenario expects.
+pub fn main_finding(run: FinishedRun<'_>) -> Option<&Finding> {
+    let findings = || run.summary.findings.iter();
+    let excuse = |finding: &Finding| excuse(run.scenario, run.options, finding);
+    let counting = |kind| findings().find(|it| it.kind == kind && excuse(it).is_none());
+    let excused = |why| findings().find(|it| excuse(it) == Some(why));
+    let is_open = |finding: &Finding| finding.facts.shortfall.as_ref().is_some_and(|it| it.is_open);
+    let missed =
+        findings().filter(|it| it.facts.shortfall.is_some()).min_by_key(|it| (is_open(it), it.facts.rank));
+    // A cluster that does not recover harms its users more than a state that is wrong for a moment.
+    let lasting_weakness =
+        findings().find(|it| it.kind == FindingKind::Liveness && excuse(it) == Some(Excuse::KnownWeakness));
+
+    counting(FindingKind::Safety)
+        .or(missed.filter(|it| !is_open(it)))
+        .or_else(|| counting(FindingKind::Liveness))
+        .or(missed)
+        .or_else(|| counting(FindingKind::Expectation))
+        .or(lasting_weakness)
+        .or_else(|| excused(Excuse::KnownWeakness))
+        .or_else(|| excused(Excuse::Scenario))
+}
+
+/// The harms for which a run has not passed, the gravest first.
+pub fn harms_of_failure(run: FinishedRun<'_>) -> Vec<Harm> {
+    let summary = run.summary;
+    if matches!(summary.verdict, Verdict::Passed | Verdict::Nondeterministic) {
+        return Vec::new();
+    }
+    let mut ids = Vec::new();
+    let mut by_finding = Vec::new();
+    for finding in main_finding(run).into_iter().chain(&summary.findings) {
+        if excuse(run.scenario, run.options, finding).is_none() && !ids.contains(&&finding.id) {
+            ids.push(&finding.id);
+            by_finding.push(harms_of_finding(run, finding));
+        }
+    }
+    if by_finding.is_empty() {
+        return lasting_harms(run);
+    }
+    // Each finding gets its turn before the second harm of any.
+    let firsts = Vec::from_iter(by_finding.iter_mut().map(|harms| harms.remove(0)));
+    firsts.into_iter().chain(by_finding.into_iter().flatten()).collect()
+}
+
+/// What an inconclusive run has left broken.
+fn lasting_harms(run: FinishedRun<'_>) -> Vec<Harm> {
+    let impact = &run.summary.impact;
+    let open = impact.downtimes.last().filter(|it| !it.has_ended && run.summary.ending.has_served);
+    let mut harms = Harm::of_lost_keys(run);
+    harms.extend(open.and_then(Harm::of_downtime));
+    harms
+}
+
+/// The harms behind one finding, the gravest first. There is at least one.
+pub fn harms_of_finding(run: FinishedRun<'_>, finding: &Finding) -> Vec<Harm> {
+    let expected = expectation_of_finding(run.scenario, finding);
+    let is_of_moment = match expected {
+        _ if finding.at_ns >= run.scenario.until.as_nanos().min(run.summary.sim_ns) => false,
+        Some(Expectation::Eventually { of: Some(_), .. }) => true,
+        Some(_) => finding.facts.expectation.as_ref().is_some_and(|it| it.check.is_some()),
+        // The time limit of a recovery counts from the last fault, whichever that is.
+        None => finding.kind == FindingKind::Safety,
+    };
+    let slack_ns = is_of_moment.then(|| slack_ns(run));
+
+    let mut harms = expected.map(|it| harms_behind(run, finding, it, slack_ns)).unwrap_or_default();
+    if harms.is_empty() {
+        harms.push(Harm::of_finding(finding, slack_ns));
+    }
+    // A drawn expectation holds only after all earlier steps, so it would fail without them on a correct server too.
+    let check = finding.facts.expectation.as_ref().and_then(|it| it.check.as_ref());
+    let entry = check.or(finding.facts.entry.as_ref()).and_then(|id| run.scenario.entry(id));
+    let is_expected = expected.is_some() || finding.id == REPLY_ID || check.is_some();
+    let is_drawn = is_expected && entry.map_or(run.scenario.draws_everything(), |it| it.origin.is_drawn());
+    // What has not happened yet does not happen without the faults either.
+    if is_drawn || finding.facts.shortfall.as_ref().is_some_and(|it| it.is_open) {
+        harms.iter_mut().for_each(|harm| harm.is_testable = false);
+    }
+    harms
+}
+
+/// The losses, outages or events by which an expectation was missed; none if it is not about single ones.
+fn harms_behind(
+    run: FinishedRun<'_>,
+    finding: &Finding,
+    expected: &Expectation,
+    slack_ns: Option<u64>,
+) -> Vec<Harm> {
+    let summary = run.summary;
+    if let Some((filter, Count::NONE)) = expected.events() {
+        let mut story = StoryFilter::default();
+        let is_forbidden =
+            |it: &&Record| story.keeps(it) && it.at_ns <= finding.at_ns && is_meant(&filter, it, summary);
+        return summary.records.iter().filter(is_forbidden).map(|it| Harm::of_event(run, it)).collect();
+    }
+    match *expected {
+        Expectation::LostAcknowledgedWrites(wanted) if has_lost_too_much(summary, wanted) => {
+            Harm::of_lost_writes(run, wanted)
+        }
+        Expectation::Eventually { state, .. } | Expectation::Now { state, .. }
+            if matches!(state, State::ClusterOk | State::SlotsCovered) =>
+        {
+            let end_ns = slack_ns.map(|it| finding.at_ns + it);
+            let shards = shards_down_at(summary, finding.at_ns).into_iter();
+            shards.map(|shard| Harm { end_ns, ..Harm::of_deadline(finding, shard) }).collect()
+        }
+        Expectation::LongestOutage { limits, writes }
+            if limits.0.at_least.is_none() && slack_ns.is_none() =>
+        {
+            Vec::from_iter(longest_outage(summary, writes, limits.0.at_most.map_or(0, |it| it.as_nanos())))
+        }
+        _ => Vec::new(),
+    }
+}
+
+/// The longest outage, of which another run must have one that is also too long, at the same time.
+fn longest_outage(run: &Summary, counts_writes: bool, most_ns: u64) -> Option<Harm> {
+    fn all(run: &Summary, counts_writes: bool) -> &[Downtime] {
+        if counts_writes { &run.impact.write_downtimes } else { &run.impact.downtimes }
+    }
+    let longest = all(run, counts_writes).iter().max_by_key(|it| it.length_ns())?;
+    let Downtime { from_ns, until_ns, .. } = *longest;
+    let is_same =
+        move |it: &Downtime| it.length_ns() > most_ns && it.from_ns < until_ns && from_ns < it.until_ns;
+    let kind = Harm::of_downtime(longest)?.kind;
+    let harm = Harm::new(kind, until_ns, move |other| all(other, counts_writes).iter().any(is_same));
+    Some(harm.ending_at(until_ns.saturating_add(most_ns)))
+}
+
+fn has_lost_too_much(run: &Summary, wanted: LostWrites) -> bool {
+    let count = run.losses.iter().chain(&run.late_writes).filter(|loss| wanted.counts(loss)).count();
+    wanted.count.at_most.is_some_and(|most| count as u64 > most)
+}
+
+/// Whether a record surely matches a filter. A role such as `masters` can only be resolved during the run.
+fn is_meant(filter: &EventFilter, record: &Record, run: &Summary) -> bool {
+    let names = |target: &Option<Target>, name: Option<String>| match (target, name.map(Target::Node)) {
+        (None, _) => true,
+        (Some(Target::List(members)), Some(node)) => members.contains(&node),
+        (Some(target), node) => Some(target) == node.as_ref(),
+    };
+    record.event.name() == filter.name
+        && (filter.reason.is_none() || filter.reason.as_deref() == record.event.reason())
+        && names(&filter.node, record.place.map(|it| run.names.place(it)))
+        && names(&filter.about, record.event.about().map(|it| run.names.node(it)))
+}

@@ -1,0 +1,149 @@
+//! Keeps the harm while a scenario shrinks. Otherwise it would end with the shortest way to fail, such as a missed
+//! availability without any client, which no fix can make pass.
+
+use rcsim_observe::FindingKind;
+use rcsim_observe::impact::{Factor, HarmKind, TestedHarm};
+use rcsim_runner::{FinishedRun, Options, SearchBudget};
+use rcsim_scenario::{Scenario, Span, When};
+
+use super::{NeededFaults, Shrink, run_once};
+use crate::outcome::{RunConclusion, SeedResult};
+use crate::signature::Signature;
+
+/// Later than any run.
+const NEVER: Span = Span::from_secs(1_000_000_000);
+/// Shrinking starts from the cause of one of the first so many harms.
+const HARMS_TRIED: usize = 3;
+
+/// What every smaller scenario must have in common with the one from which shrinking starts.
+pub(super) struct KeptHarm {
+    pub(super) needs: NeededFaults,
+    /// The fewest faults.
+    faults: usize,
+    /// The gravest end of a run that lacks a needed fault. A deadline that never begins is inconclusive, for example.
+    gravest: RunConclusion,
+    has_replicas: bool,
+    has_failover: bool,
+}
+
+impl Shrink {
+    /// The scenarios with only the cause of one of the finding's harms, the gravest first.
+    pub(super) fn causes(&self, plan: &Scenario, go_on: &dyn Fn() -> bool) -> Vec<(Scenario, TestedHarm)> {
+        if !self.servers.is_empty() || plan.runs_programs() {
+            return Vec::new();
+        }
+        let options =
+            Options { known_weaknesses: self.known_weaknesses, ..Options::seeded(plan.seed.unwrap_or(1)) };
+        let search = || {
+            let summary = &rcsim_runner::run_observed(plan, &options, go_on, &mut ());
+            let run = FinishedRun { scenario: plan, options: &options, servers: &self.servers, summary };
+            let finding = summary.findings.iter().find(|it| Signature::of(summary, it) == self.signature)?;
+            let mut harms = rcsim_runner::harms_of_finding(run, finding);
+            harms.truncate(HARMS_TRIED);
+            let tested = run
+                .find_causes(&harms, SearchBudget::THOROUGH, go_on)
+                .into_iter()
+                .filter(TestedHarm::has_cause);
+            Some(tested.map(|harm| (rcsim_runner::reduced_scenario(plan, summary, &harm), harm)).collect())
+        };
+        // The finding may be a panic of rcsim itself.
+        crate::threads::guarded(search).ok().flatten().unwrap_or_default()
+    }
+
+    /// What `start` has. `cause` is its harm, if it has been reduced to the cause of that. `None` after Ctrl-C.
+    pub(super) fn harm_of(
+        &self,
+        start: &Scenario,
+        outcome: &SeedResult,
+        cause: Option<&TestedHarm>,
+        go_on: &dyn Fn() -> bool,
+    ) -> Option<KeptHarm> {
+        let faults = faults_of(start).len();
+        let is_reduced = cause.is_some_and(|it| {
+            it.factors.iter().filter(|it| matches!(it, Factor::Entry(_))).count() >= faults
+        });
+        let is_of_users = outcome.findings.iter().any(|it| {
+            it.signature == self.signature
+                && it.signature.weakness().is_none()
+                && it.kind != FindingKind::Safety
+        });
+        let is_outage =
+            cause.is_some_and(|it| matches!(it.kind, HarmKind::Outage { .. }) && it.masters.is_empty());
+        let mut kept = KeptHarm {
+            needs: NeededFaults::None,
+            faults: 0,
+            gravest: RunConclusion::Bug,
+            has_replicas: self.keeps_mechanism && is_of_users && start.cluster.replicas > 0,
+            has_failover: is_outage && has_failover(outcome),
+        };
+        for needs in [NeededFaults::Each, NeededFaults::Some] {
+            if (is_reduced || needs == NeededFaults::Some)
+                && let Some(gravest) = self.gravest_without(start, needs, go_on)?
+            {
+                kept = KeptHarm {
+                    needs,
+                    faults: if needs == NeededFaults::Each { faults } else { 1 },
+                    gravest,
+                    ..kept
+                };
+                break;
+            }
+        }
+        Some(kept)
+    }
+
+    /// Whether a candidate that has the finding also has the harm. `None` after Ctrl-C.
+    pub(super) fn keeps(
+        &self,
+        harm: &KeptHarm,
+        candidate: &Scenario,
+        outcome: &SeedResult,
+        go_on: &dyn Fn() -> bool,
+    ) -> Option<bool> {
+        let is_alike = faults_of(candidate).len() >= harm.faults
+            && (!harm.has_replicas || candidate.cluster.replicas > 0)
+            && (!harm.has_failover || has_failover(outcome));
+        if !is_alike || harm.needs == NeededFaults::None {
+            return Some(is_alike);
+        }
+        Some(self.gravest_without(candidate, harm.needs, go_on)?.is_some_and(|it| it <= harm.gravest))
+    }
+
+    /// The gravest end of the runs without all faults, and without each if all are needed. The inner value is `None` if
+    /// one of them fails or has the finding, and the outer one after Ctrl-C.
+    fn gravest_without(
+        &self,
+        scenario: &Scenario,
+        needs: NeededFaults,
+        go_on: &dyn Fn() -> bool,
+    ) -> Option<Option<RunConclusion>> {
+        let faults = faults_of(scenario);
+        let singles = faults.chunks(1).filter(|one| needs == NeededFaults::Each && *one != faults);
+        let mut gravest = None;
+        for gone in [&faults[..]].into_iter().chain(singles) {
+            let mut healthy = scenario.clone();
+            // The entries stay, so that references to them remain valid.
+            gone.iter().for_each(|index| healthy.timeline[*index].when = When::At(NEVER));
+            healthy.timeline.iter_mut().for_each(|entry| entry.must_fire = false);
+            let Ok(outcome) = run_once(&healthy, self.known_weaknesses, &self.servers, go_on) else {
+                return Some(None);
+            };
+            let outcome = outcome?;
+            let has_failed = outcome.ended >= RunConclusion::Judged(rcsim_observe::Verdict::Liveness);
+            if has_failed || outcome.findings.iter().any(|it| it.signature == self.signature) {
+                return Some(None);
+            }
+            gravest = gravest.max(Some(outcome.ended));
+        }
+        Some(gravest)
+    }
+}
+
+/// The timeline indexes of the faults.
+fn faults_of(scenario: &Scenario) -> Vec<usize> {
+    (0..scenario.timeline.len()).filter(|index| scenario.timeline[*index].kind().is_fault()).collect()
+}
+
+fn has_failover(outcome: &SeedResult) -> bool {
+    outcome.damage.failovers.is_some_and(|count| count > 0)
+}
