@@ -566,7 +566,7 @@ fn a_summary_names_what_was_not_judged() {
     cluster.take_records();
     let mut summary = cluster.summary();
     assert!(summary.invariant_outcomes().contains(&("L1", rcsim::InvariantOutcome::NotJudged)));
-    assert!(summary.invariant_outcomes().contains(&("S1", rcsim::InvariantOutcome::Held)));
+    assert!(summary.invariant_outcomes().contains(&("S1", rcsim::InvariantOutcome::NothingToCheck)));
     assert!(rcsim::verdict_line(&summary).contains("not judged, because"));
     assert_eq!(
         (summary.verdict, &summary.records[..], cluster.records()),

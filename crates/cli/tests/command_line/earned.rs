@@ -90,6 +90,61 @@ fn a_generated_scenario_may_end_in_an_outage_but_not_miss_an_expectation() {
 }
 
 #[test]
+fn a_generated_scenario_does_not_excuse_an_empty_expectation_of_its_user() {
+    let limited = scenario(json!([]), json!([{ "lost-acknowledged-writes": 0 }]));
+    let generated = ["--set", "generated=true", "--set", WRITER];
+    ends_with(0, &limited, &generated);
+    ends_with(5, &limited, &[&generated[..], &["--set", "clients.app.reads=100%"]].concat());
+}
+
+#[test]
+fn an_invariant_holds_only_for_what_it_has_examined() {
+    let outcomes = |timeline: Value, options: &[&str]| {
+        let ended = ends_with(0, &scenario(timeline, json!([])), &[&["--format", "json"], options].concat());
+        let report = object(&ended);
+        let all = report["invariants"].as_array().expect("a list");
+        assert!(
+            all.iter().all(|it| (it["outcome"] == "held") == it["examined"]["count"].is_u64()),
+            "{all:?}"
+        );
+        ["S1", "S10", "S29", "L1", "L4"].map(|id| {
+            let invariant = all.iter().find(|it| it["id"] == id).expect("it is listed");
+            invariant["examined"]["count"].as_u64().map(|count| count.min(10))
+        })
+    };
+    assert_eq!(outcomes(json!([]), &[]), [None, None, None, Some(6), None]);
+    let crash = json!([{ "at": "2s", "crash": "n1" }]);
+    let waiting = ["--set", WRITER, "--set", "clients.app.wait.replicas=1"];
+    assert_eq!(outcomes(crash, &waiting), [Some(2), Some(10), Some(10), Some(6), Some(1)]);
+}
+
+#[test]
+fn the_report_of_an_imported_cluster_repeats_what_its_import_has_assumed() {
+    let table = format!("{} 10.0.0.1:6379@16379 myself,master - 0 0 1 connected 0-16383\n", "a1".repeat(20));
+    let imported = rcsim_reading(&table, &["import", "nodes", "-"]).stdout;
+    let conditions = |options: &[&str]| {
+        let ended = run_text(&imported, options);
+        let text = ended.stdout + &ended.stderr;
+        ["the cluster runs redis-7.0", "its node timeout is 15s"].map(|words| text.contains(words))
+    };
+    assert_eq!(conditions(&[]), [true, true]);
+    assert_eq!(conditions(&["--set", "cluster-node-timeout=5s"]), [true, false]);
+}
+
+#[test]
+fn compared_node_timeouts_get_the_same_random_faults() {
+    let random = json!({ "name": "x", "nemesis": { "faults": ["crash"] }, "until": "40s" }).to_string();
+    let shares_faults = |values: &str| {
+        let ended =
+            rcsim_reading(&random, &["compare", "-", "--seeds", "1", "--format", "json", "--vary", values]);
+        assert!(!ended.stdout.is_empty(), "{}", ended.stderr);
+        ended.stdout.contains("nemesis.for-timeout=2s")
+    };
+    assert!(shares_faults("cluster-node-timeout=1s,2s"));
+    assert!(!shares_faults("appendonly=yes,no"));
+}
+
+#[test]
 fn a_loss_that_shows_after_the_clients_have_stopped_counts() {
     let timeline = json!([
         { "at": "25s", "partition": [["n1"], ["n4"]], "for": "4s" },

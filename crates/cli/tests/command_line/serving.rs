@@ -131,7 +131,7 @@ fn a_program_reads_nodes_events_and_verdicts_as_json() {
     assert!(promoted < verdict, "{text}");
     assert_eq!(lines[verdict + 1], nodes, "the cluster after the reset is as the one before");
     let verdict = lines.last().expect("a verdict");
-    assert_eq!([&verdict["verdict"], &verdict["invariants"][0]["outcome"]], ["passed", "held"]);
+    assert_eq!([&verdict["verdict"], &verdict["invariants"][0]["outcome"]], ["passed", "nothing-to-check"]);
 }
 
 #[test]
@@ -151,4 +151,25 @@ fn a_cluster_can_end_with_the_test_that_started_it() {
     assert_eq!(ended.code(), Some(0));
     let refused = rcsim(&["serve", "-", "--until-eof"]);
     assert_eq!((refused.code, refused.stderr.contains("name a file")), (2, true), "{}", refused.stderr);
+}
+
+#[test]
+fn the_verdict_counts_the_writes_that_real_clients_have_lost() {
+    let verdict_after = |name: &str, fault: &str| {
+        let fixture = Fixture::start(name, &[]);
+        assert_eq!(fixture.order(&format!("RCSIM {fault}")), "+OK");
+        let port = fixture.nodes["nodes"][0]["port"].as_u64().expect("a port");
+        let mut client = TcpStream::connect(format!("127.0.0.1:{port}")).expect("n1 listens");
+        client.write_all(b"SET b 1\r\n").expect("n1 reads");
+        let mut reply = [0; 5];
+        client.read_exact(&mut reply).expect("n1 answers");
+        assert_eq!(&reply, b"+OK\r\n");
+        for order in ["advance 1s", "crash n1", "until promoted", "heal", "advance 60s"] {
+            assert_eq!(fixture.order(&format!("RCSIM {order}")), "+OK", "{order}");
+        }
+        fixture.end().1
+    };
+    let lossy = verdict_after("lossy", "cut n1 n4");
+    assert!(lossy.contains("of real clients, 1 acknowledged write was lost"), "{lossy}");
+    assert!(!verdict_after("sound", "cut n2 n5").contains("of real clients"));
 }

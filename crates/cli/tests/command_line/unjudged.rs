@@ -39,7 +39,7 @@ fn every_format_says_once_that_recovery_was_not_judged() {
     let object = json(&run_text(SHORT, &["--format", "json"]).stdout);
     let invariants = object["invariants"].as_array().expect("a list");
     let outcome = |id: &str| &invariants.iter().find(|it| it["id"] == id).expect("it is listed")["outcome"];
-    assert_eq!([outcome("S1"), outcome("L1")], ["held", "not-judged"]);
+    assert_eq!([outcome("S1"), outcome("L1")], ["nothing-to-check", "not-judged"]);
     let all = rcsim_runner::invariants().iter().map(|it| it.id);
     let absent = Vec::from_iter(all.filter(|id| invariants.iter().all(|it| it["id"] != *id)));
     assert_eq!(absent, ["S30", "S31"], "the model's replies are not recorded");

@@ -1,6 +1,7 @@
 //! The description of an invariant: all that the judge, the reports and the manual know about it.
 
 pub(crate) use rcsim_observe::invariant_guide::Evidence;
+use rcsim_observe::outcome::Subject;
 use rcsim_observe::{EventKind, FindingKind, Observable};
 
 /// How the cost of checking an invariant grows.
@@ -48,6 +49,8 @@ pub struct InvariantInfo {
     pub needs: &'static [Observable],
     /// The events that its checker receives.
     pub events: &'static [EventKind],
+    /// What a run must have for the invariant to be tested at all.
+    pub examines: Examines,
     /// The nodes that its checker must be able to look into.
     pub scope: Scope,
     /// A violation as a clause of the verdict: `no replica took over in time`.
@@ -58,6 +61,21 @@ pub struct InvariantInfo {
     pub section: &'static str,
     /// The invariant's paragraphs on that page, in Markdown, without its id and name.
     pub manual: &'static str,
+}
+
+/// The cases to which an invariant applies. In a run without any, it has nothing to check.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Examines {
+    /// The state of each node.
+    Nodes,
+    /// The state of each replica.
+    Replicas,
+    /// Each acknowledged write whose loss would be noticed.
+    Writes,
+    /// Each event of these kinds.
+    Events(&'static [EventKind]),
+    /// Cases that only its checker can recognise, and counts itself.
+    OwnCount(Subject),
 }
 
 /// Which nodes an invariant is about.

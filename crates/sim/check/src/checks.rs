@@ -6,6 +6,7 @@
 //! needs costs one table lookup.
 
 mod early_recovery;
+mod examined;
 
 use rcsim_observe::audit::Flaw;
 use rcsim_observe::binaries::Exchange;
@@ -16,6 +17,7 @@ use rcsim_observe::{
 };
 
 use self::early_recovery::EarlyRecovery;
+pub use self::examined::RunTotals;
 use crate::attribution::Attributor;
 use crate::blind_spots::BlindSpots;
 use crate::catalogue::InvariantInfo;

@@ -7,7 +7,7 @@ use rcsim_observe::audit::{AuditCheck, Flaw};
 use rcsim_observe::{EventKind, FindingKind, Place, Record};
 
 use crate::facts::own_role::master_of;
-use crate::invariant::{Cost, Evidence, InvariantInfo, Scene, Scope, Violation};
+use crate::invariant::{Cost, Evidence, Examines, InvariantInfo, Scene, Scope, Violation};
 
 const AUDIT: InvariantInfo = InvariantInfo {
     id: "audit",
@@ -18,6 +18,7 @@ const AUDIT: InvariantInfo = InvariantInfo {
     cost: Cost::PerQuietTime,
     needs: &[],
     events: &[],
+    examines: Examines::Nodes,
     scope: Scope::SingleNodes,
     effect: "the audit found a difference",
     evidence: Evidence::LastOfShard(&[&[EventKind::Promoted, EventKind::Reconfigured]]),

@@ -9,7 +9,7 @@ use rcsim_observe::impact::Refusals;
 use rcsim_observe::{Operation, Place, Reconfiguration, Record, Redirection};
 
 pub(crate) use self::settled::SettledState;
-pub(crate) use crate::catalogue::{Cost, Evidence, InvariantInfo, Scope};
+pub(crate) use crate::catalogue::{Cost, Evidence, Examines, InvariantInfo, Scope};
 use crate::facts::Facts;
 use crate::operation_log::OperationLog;
 pub(crate) use crate::scene::Scene;
@@ -117,6 +117,11 @@ pub(crate) trait Invariant: Described + ForkInvariant + Send {
 
     /// The final check, at the end of the run.
     fn finish(&mut self, _scene: Scene<'_>, _findings: &mut dyn Findings) {}
+
+    /// How many cases it has checked, if its description says [`Examines::OwnCount`].
+    fn examined(&self) -> u64 {
+        0
+    }
 
     /// Whether the run ended before the invariant could be confirmed or refuted.
     fn is_unjudged(&self, facts: &Facts) -> bool {

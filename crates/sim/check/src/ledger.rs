@@ -53,7 +53,7 @@ use rcsim_observe::{
 use rcsim_protocol::key_hash::KeyHash;
 use rcsim_protocol::{NodeIx, SharedSort, Slot, key_slot};
 
-use crate::catalogue::{Cost, Evidence, InvariantInfo, Scope};
+use crate::catalogue::{Cost, Evidence, Examines, InvariantInfo, Scope};
 use crate::change::ValueChange;
 use crate::facts::claims::Claims;
 use crate::turn::Turn;
@@ -85,6 +85,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     cost: Cost::PerChange,
     needs: WriteLedger::NEEDS,
     events: &[],
+    examines: Examines::Writes,
     scope: Scope::AllMembers,
     effect: "acknowledged writes were lost",
     evidence: Evidence::Last(&[&[

@@ -60,8 +60,8 @@ mod weaknesses;
 
 pub use blind_spots::BlindSpots;
 pub use bugs::{Bug, Demonstration, Observed, Presence, bug, bugs};
-pub use catalogue::{Cost, InvariantInfo, Scope};
-pub use checks::{Checks, Setup};
+pub use catalogue::{Cost, Examines, InvariantInfo, Scope};
+pub use checks::{Checks, RunTotals, Setup};
 pub use expected::{Dependence, EXPECTED_RESULTS};
 pub use invariants::{describe, invariants};
 pub use ledger::{Evictions, LostKeys, WriteLedger};

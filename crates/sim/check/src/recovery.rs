@@ -7,7 +7,9 @@ mod life;
 mod write_log;
 mod writes;
 
-use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
+use crate::invariant::{
+    Cost, Evidence, Examines, Findings, Invariant, InvariantInfo, Scene, Scope, Violation,
+};
 use crate::operation_log::OperationLog;
 use std::collections::BTreeSet;
 
@@ -59,6 +61,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::ProgramAsked,
         EventKind::ProgramEnded,
     ],
+    examines: Examines::Events(&[EventKind::DataLoaded]),
     scope: Scope::SingleNodes,
     effect: "the append-only file did not restore the data",
     evidence: Evidence::Moment(&[EventKind::DataLoaded, EventKind::DataDamaged, EventKind::Started]),

@@ -1,14 +1,14 @@
 //! The invariants that a run did not judge, and the causes of the violations that do not count.
 
 use crate::binaries::Unjudged;
-use crate::outcome::Doubt;
+use crate::outcome::{Doubt, Examined};
 use crate::record::{Place, Record};
 
-/// What the findings of a run leave unsaid. An invariant held if it has no finding and is not among `unjudged`.
+/// What the findings of a run leave unsaid.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Judgement {
-    /// The ids of all invariants.
-    pub invariants: Vec<&'static str>,
+    /// The id of each invariant, with what it has examined; `None` if it had nothing to check.
+    pub invariants: Vec<(&'static str, Option<Examined>)>,
     /// The invariants that were not judged, or not to the end of the run, with the reasons.
     pub unjudged: Vec<Unjudged>,
     /// The causes of the findings that are known weaknesses, and the exemptions.
@@ -36,19 +36,22 @@ impl Judgement {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum InvariantOutcome {
-    /// It was judged to the end of the run, and has no finding.
-    Held,
+    /// It was judged to the end of the run, and held for all that it has examined.
+    Held(Examined),
     /// It has a finding, which may be a known weakness.
     Violated,
     /// It has no finding, but the run does not show that it held. [`Judgement::why_unjudged`] has the reason.
     NotJudged,
+    /// Its subject is not in the run. For example, it is about votes, and no node has voted.
+    NothingToCheck,
 }
 
 impl InvariantOutcome {
     /// The word in JSON.
     pub const fn name(self) -> &'static str {
         match self {
-            InvariantOutcome::Held => "held",
+            InvariantOutcome::Held(_) => "held",
+            InvariantOutcome::NothingToCheck => "nothing-to-check",
             InvariantOutcome::Violated => "violated",
             InvariantOutcome::NotJudged => "not-judged",
         }

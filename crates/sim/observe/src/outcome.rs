@@ -48,7 +48,7 @@ impl ExpectationOutcome {
 }
 
 /// The things on which a result rests. There is at least one, so an empty test can neither pass nor fail.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Examined {
     /// How many there were.
     pub count: NonZeroU64,
@@ -68,8 +68,8 @@ impl Examined {
     }
 }
 
-/// What an expectation examines.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+/// What an expectation or an invariant examines.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Subject {
     /// Acknowledged writes whose loss would be noticed.
     Writes,
@@ -85,8 +85,10 @@ pub enum Subject {
     Replicas,
     /// The slots of a cluster that has been formed.
     Slots,
-    /// Replies to a command of the timeline.
+    /// Replies to commands.
     Replies,
+    /// The events to which an invariant applies, such as votes.
+    Events,
     /// Runs of a program.
     Programs,
 }
@@ -103,6 +105,7 @@ impl Subject {
             Subject::Replicas => "replicas",
             Subject::Slots => "slots",
             Subject::Replies => "replies",
+            Subject::Events => "events",
             Subject::Programs => "programs",
         }
     }

@@ -18,7 +18,7 @@ use crate::impact::Impact;
 use crate::invariant_guide::{Evidence, InvariantGuide};
 use crate::judgement::{InvariantOutcome, Judgement};
 use crate::loss::Loss;
-use crate::outcome::ExpectationOutcome;
+use crate::outcome::{Examined, ExpectationOutcome};
 use crate::record::{Place, Record};
 
 /// How a run is judged. The order is that of precedence: the last one that applies wins.
@@ -144,16 +144,16 @@ impl Summary {
     /// The id and the outcome of each invariant, in the order of `rcsim list invariants`.
     pub fn invariant_outcomes(&self) -> Vec<(&'static str, InvariantOutcome)> {
         let judgement = self.judgement();
-        let outcome = |id: &str| {
+        let outcome = |id: &str, examined: Option<Examined>| {
             if self.findings.iter().any(|finding| finding.id == id) {
                 InvariantOutcome::Violated
             } else if judgement.why_unjudged(id).is_some() {
                 InvariantOutcome::NotJudged
             } else {
-                InvariantOutcome::Held
+                examined.map_or(InvariantOutcome::NothingToCheck, InvariantOutcome::Held)
             }
         };
-        judgement.invariants.iter().map(|id| (*id, outcome(id))).collect()
+        judgement.invariants.iter().map(|&(id, examined)| (id, outcome(id, examined))).collect()
     }
 
     /// The application that has this number among the clients; `None` for a client of the scenario.

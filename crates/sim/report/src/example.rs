@@ -82,8 +82,12 @@ fn judged(mut run: Summary, unjudged: Vec<Unjudged>, attributions: Vec<Attributi
     for finding in &mut run.findings {
         finding.attribution = attributions.iter().find(|it| it.invariant == finding.id).cloned();
     }
-    run.judgement =
-        Judgement { invariants: vec!["S1", "S3", "L1"], unjudged, attributions, doubts: Vec::new() };
+    run.judgement = Judgement {
+        invariants: ["S1", "S3", "L1"].map(|id| (id, Some(Examined::one(Subject::Events)))).into(),
+        unjudged,
+        attributions,
+        doubts: Vec::new(),
+    };
     run
 }
 

@@ -4,6 +4,7 @@
 //! parsers lose precision in large integers. Times are milliseconds since the start of the run, with up to three
 //! decimals. Stages that were not reached are `null`. Slots are ranges as in CLUSTER NODES (`"0-5460"`).
 
+use rcsim_observe::outcome::Examined;
 use rcsim_observe::summary::{ExpectationResult, Failover, Millis, NodeSummary, ProgramRun};
 use rcsim_observe::{BinaryReport, FaultLedger, Finding, Names, Summary};
 use serde_json::{Value, json};
@@ -149,14 +150,18 @@ fn node(node: &NodeSummary) -> Value {
 }
 
 fn expectation(expectation: &ExpectationResult) -> Value {
-    let examined = expectation.outcome.examined();
     json!({
         "text": expectation.text,
         "held": expectation.held(),
         "seen": expectation.seen,
         "outcome": expectation.outcome.word(),
-        "examined": examined.map(|it| json!({ "count": it.count.get(), "of": it.subject.word() })),
+        "examined": expectation.outcome.examined().map(examined),
     })
+}
+
+/// The evidence of an expectation or an invariant.
+pub(crate) fn examined(examined: Examined) -> Value {
+    json!({ "count": examined.count.get(), "of": examined.subject.word() })
 }
 
 #[cfg(test)]

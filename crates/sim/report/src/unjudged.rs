@@ -106,7 +106,14 @@ pub(crate) fn next_step(run: &Summary) -> Option<String> {
 
 /// The value of the key `invariants`. One that was violated has a reason too if it was not judged to the end.
 pub fn outcomes_json(run: &Summary) -> Value {
-    let entry = |(id, outcome): (&str, InvariantOutcome)| json!({ "id": id, "outcome": outcome.name(), "reason": run.judgement().why_unjudged(id) });
+    let entry = |(id, outcome): (&str, InvariantOutcome)| {
+        let examined = match outcome {
+            InvariantOutcome::Held(examined) => Some(crate::json::examined(examined)),
+            _ => None,
+        };
+        let reason = run.judgement().why_unjudged(id);
+        json!({ "id": id, "outcome": outcome.name(), "reason": reason, "examined": examined })
+    };
     run.invariant_outcomes().into_iter().map(entry).collect()
 }
 
@@ -165,9 +172,9 @@ mod tests {
         assert_eq!(
             outcomes_json(&run),
             json!([
-                { "id": "S1", "outcome": "held", "reason": null },
-                { "id": "S3", "outcome": "violated", "reason": "a" },
-                { "id": "L1", "outcome": "not-judged", "reason": "b" },
+                { "id": "S1", "outcome": "held", "reason": null, "examined": { "count": 1, "of": "events" } },
+                { "id": "S3", "outcome": "violated", "reason": "a", "examined": null },
+                { "id": "L1", "outcome": "not-judged", "reason": "b", "examined": null },
             ])
         );
     }

@@ -53,7 +53,7 @@ mod tunables;
 mod unlogged_buffer;
 
 use rcsim_protocol::settings::Release;
-use rcsim_scenario::Scenario;
+use rcsim_scenario::{Expectation, LostWrites, Scenario};
 
 use crate::random_fault::Choices;
 pub(crate) use commands::{CommandTable, draw_with_commands};
@@ -63,6 +63,10 @@ use script::Script;
 use setup::Setup;
 pub use steering::Steering;
 use themes::Theme;
+
+/// What a drawn scenario expects if it has only orderly operations.
+pub(crate) const ORDERLY_EXPECTATIONS: [Expectation; 2] =
+    [Expectation::LostAcknowledgedWrites(LostWrites::NONE), Expectation::Linearizable(true)];
 
 /// Draws a scenario. The version, settings, missing rules and limits of `template` are kept, and so are the
 /// versions of its nemesis.

@@ -2,10 +2,13 @@
 //!
 //! The checkers never change the world. The expectations of a scenario are not evaluated here.
 
-use rcsim_check::{BlindSpots, Checks, Dependence, OperationLog, Setup, SlotService, WriteLedger};
+use rcsim_check::{
+    BlindSpots, Checks, Dependence, InvariantInfo, OperationLog, RunTotals, Setup, SlotService, WriteLedger,
+};
 use rcsim_observe::audit::Flaw;
 use rcsim_observe::binaries::Exchange;
 use rcsim_observe::impact::Refusals;
+use rcsim_observe::outcome::Examined;
 use rcsim_observe::{
     Attribution, Crash, Ending, Event, Explanation, Finding, Loss, Place, Receipt, Reconfiguration, Record,
     RecordedWrite, Redirection, Unjudged, WorldView,
@@ -260,6 +263,11 @@ impl Judge {
 
     pub(crate) fn note_receipt(&mut self, receipt: Receipt, view: &dyn WorldView) {
         self.ledger.note_receipt(receipt, view);
+    }
+
+    /// What an invariant has examined; `None` if it had nothing to check.
+    pub(crate) fn examined(&self, invariant: &InvariantInfo, totals: RunTotals<'_>) -> Option<Examined> {
+        self.checks.examined(invariant, totals)
     }
 
     pub(crate) fn ledger(&self) -> &WriteLedger {

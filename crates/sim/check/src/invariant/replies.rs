@@ -67,3 +67,9 @@ fn shift(exchange: &Exchange) -> Option<&'static str> {
         _ => None,
     }
 }
+
+/// The number of replies to the commands with these names, which have spaces between them.
+pub(crate) fn count_replies(exchanges: &[Exchange], names: &str) -> u64 {
+    let is_named = |exchange: &&Exchange| names.split(' ').any(|name| exchange.command.is(0, name));
+    exchanges.iter().filter(is_named).filter_map(reply_of).count() as u64
+}

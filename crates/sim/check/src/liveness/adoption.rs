@@ -17,7 +17,9 @@ use crate::facts::failure_flags::{ORPHANED_FOR_NS, SILENT};
 use crate::facts::group::{ClusterGroup, groups};
 use crate::facts::own_role::{has_spare_replica, is_master_with_slots, master_of};
 use crate::invariant::once::{settling, state_ok_bound};
-use crate::invariant::{Cost, Evidence, Findings, InvariantInfo, Scene, Scope, SettledState, Violation};
+use crate::invariant::{
+    Cost, Evidence, Examines, Findings, InvariantInfo, Scene, Scope, SettledState, Violation,
+};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L8",
@@ -34,6 +36,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         Observable::Reason(EventKind::Reconfigured),
     ],
     events: &[EventKind::Promoted, EventKind::Reconfigured, EventKind::Started, EventKind::ReplicationUp],
+    examines: Examines::Nodes,
     scope: Scope::AllMembers,
     effect: "no spare replica moved to a master without replicas in time",
     evidence: Evidence::Last(&[

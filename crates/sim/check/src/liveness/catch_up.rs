@@ -13,7 +13,9 @@ use crate::facts::Facts;
 use crate::facts::own_role::{is_master, master_of};
 use crate::facts::time_limits::{LONGEST_WAIT_NS, SECOND_NS};
 use crate::invariant::once::{Once, convergence_bound, settling};
-use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
+use crate::invariant::{
+    Cost, Evidence, Examines, Findings, Invariant, InvariantInfo, Scene, Scope, Violation,
+};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L13",
@@ -32,6 +34,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::ReplicaDropped,
         EventKind::FaultStarted,
     ],
+    examines: Examines::Replicas,
     scope: Scope::AllMembers,
     effect: "a replica did not catch up with its master in time",
     evidence: Evidence::Last(&[

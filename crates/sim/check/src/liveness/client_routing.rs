@@ -13,7 +13,9 @@ use crate::facts::group::{ClusterGroup, groups};
 use crate::facts::slot_history::{Dispute, histories};
 use crate::facts::slot_maps::disputed_slots;
 use crate::invariant::once::state_ok_bound;
-use crate::invariant::{Cost, Evidence, Findings, InvariantInfo, Scene, Scope, SettledState, Violation};
+use crate::invariant::{
+    Cost, Evidence, Examines, Findings, InvariantInfo, Scene, Scope, SettledState, Violation,
+};
 
 /// Redirections that a client follows.
 const REDIRECTIONS: usize = 5;
@@ -28,6 +30,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     cost: Cost::PerQuietTime,
     needs: &[Observable::Fact(Fact::NodeTable)],
     events: &[],
+    examines: Examines::Nodes,
     scope: Scope::AllMembers,
     effect: "redirections did not lead clients to the owner of a slot",
     evidence: Evidence::OF_SLOTS,

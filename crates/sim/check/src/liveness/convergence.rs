@@ -12,7 +12,9 @@ use crate::facts::group::{ClusterGroup, groups};
 use crate::facts::slot_history::{Dispute, SlotHistory, histories};
 use crate::facts::slot_maps::disputed_slots;
 use crate::invariant::once::settling;
-use crate::invariant::{Cost, Evidence, Findings, InvariantInfo, Scene, Scope, SettledState, Violation};
+use crate::invariant::{
+    Cost, Evidence, Examines, Findings, InvariantInfo, Scene, Scope, SettledState, Violation,
+};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L1",
@@ -24,6 +26,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     cost: Cost::PerQuietTime,
     needs: &[Observable::Fact(Fact::NodeTable)],
     events: &[],
+    examines: Examines::Nodes,
     scope: Scope::AllMembers,
     effect: "the nodes did not agree on the slot owners in time",
     evidence: Evidence::OF_SLOTS,

@@ -18,7 +18,9 @@ use rcsim_protocol::{NodeFlags, NodeIx};
 use crate::facts::failure_flags::{SILENT, has_flag};
 use crate::facts::quorum::reaches_majority;
 use crate::facts::{Facts, SilentProcess};
-use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
+use crate::invariant::{
+    Cost, Evidence, Examines, Findings, Invariant, InvariantInfo, Scene, Scope, Violation,
+};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L3",
@@ -32,6 +34,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     cost: Cost::PerChange,
     needs: &[Observable::Fact(Fact::NodeTable), Observable::Event(EventKind::Fail)],
     events: &[EventKind::LinkDown, EventKind::NodeAdded, EventKind::Pfail, EventKind::ManualFailoverPaused],
+    examines: Examines::Events(&[EventKind::Pfail]),
     scope: Scope::AllMembers,
     effect: "a dead node was not detected in time",
     evidence: Evidence::Last(&[

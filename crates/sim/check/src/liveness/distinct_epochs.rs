@@ -8,7 +8,9 @@ use crate::facts::Facts;
 use crate::facts::group::{ClusterGroup, groups};
 use crate::facts::own_role::is_master;
 use crate::invariant::once::{Once, settling};
-use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
+use crate::invariant::{
+    Cost, Evidence, Examines, Findings, Invariant, InvariantInfo, Scene, Scope, Violation,
+};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L9",
@@ -20,6 +22,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     cost: Cost::PerQuietTime,
     needs: &[Observable::Fact(Fact::NodeTable)],
     events: &[],
+    examines: Examines::Nodes,
     scope: Scope::AllMembers,
     effect: "masters kept the same config epoch",
     evidence: Evidence::Last(&[&[

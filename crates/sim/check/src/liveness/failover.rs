@@ -13,7 +13,9 @@ use crate::facts::Facts;
 use crate::facts::own_role::{is_master, master_of};
 use crate::facts::quorum::reaches_enough_voters;
 use crate::invariant::once::Once;
-use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
+use crate::invariant::{
+    Cost, Evidence, Examines, Findings, Invariant, InvariantInfo, Scene, Scope, Violation,
+};
 
 mod link_ages;
 
@@ -51,6 +53,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::ClockJumped,
         EventKind::NodeAdded,
     ],
+    examines: Examines::Events(&[EventKind::ElectionWon]),
     scope: Scope::AllMembers,
     effect: "no replica took over in time",
     evidence: Evidence::NoSuccessor,

@@ -16,7 +16,9 @@ use rcsim_protocol::{NodeIx, Slot};
 use crate::facts::Facts;
 use crate::facts::own_role::master_of;
 use crate::facts::time_limits::TimeLimits;
-use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
+use crate::invariant::{
+    Cost, Evidence, Examines, Findings, Invariant, InvariantInfo, Scene, Scope, Violation,
+};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L7",
@@ -50,6 +52,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::AofRewritten,
         EventKind::NodeRemoved,
     ],
+    examines: Examines::Events(&[EventKind::ManualFailoverRequested]),
     scope: Scope::AllMembers,
     effect: "a manual failover did not end in time",
     evidence: Evidence::Last(&[&[

@@ -12,7 +12,9 @@ use crate::facts::Facts;
 use crate::facts::failure_flags::SILENT;
 use crate::facts::time_limits::CRON_NS;
 use crate::invariant::once::{Once, settling};
-use crate::invariant::{Clause, Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
+use crate::invariant::{
+    Clause, Cost, Evidence, Examines, Findings, Invariant, InvariantInfo, Scene, Scope, Violation,
+};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L10",
@@ -37,6 +39,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::PoweredOff,
         EventKind::Exited,
     ],
+    examines: Examines::Nodes,
     scope: Scope::AllMembers,
     effect: "the nodes did not agree on the members of the cluster in time",
     evidence: Evidence::Last(&[&[

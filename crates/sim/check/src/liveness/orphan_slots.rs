@@ -12,7 +12,9 @@ use rcsim_protocol::{NodeIx, Slot, SlotSet};
 use crate::facts::group::groups;
 use crate::facts::own_role::is_master;
 use crate::facts::slot_history::{Dispute, SlotHistory, histories, replacements};
-use crate::invariant::{Cost, Evidence, Findings, InvariantInfo, Scene, Scope, SettledState, Violation};
+use crate::invariant::{
+    Cost, Evidence, Examines, Findings, InvariantInfo, Scene, Scope, SettledState, Violation,
+};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L11",
@@ -28,6 +30,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         Observable::Event(EventKind::SlotClosed),
     ],
     events: &[],
+    examines: Examines::Nodes,
     scope: Scope::AllMembers,
     effect: "slots stayed without a working owner",
     evidence: Evidence::OF_SLOTS,

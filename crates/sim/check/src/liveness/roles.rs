@@ -13,7 +13,9 @@ use rcsim_protocol::{NodeFlags, NodeIx};
 use crate::facts::Facts;
 use crate::facts::group::groups;
 use crate::invariant::once::{convergence_bound, settling};
-use crate::invariant::{Cost, Evidence, Findings, InvariantInfo, Scene, Scope, SettledState, Violation};
+use crate::invariant::{
+    Cost, Evidence, Examines, Findings, InvariantInfo, Scene, Scope, SettledState, Violation,
+};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L6",
@@ -30,6 +32,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         Observable::Event(EventKind::Reconfigured),
     ],
     events: &[EventKind::SlotsMoved, EventKind::Promoted, EventKind::NodeRemoved],
+    examines: Examines::Replicas,
     scope: Scope::AllMembers,
     effect: "the roles of masters and replicas did not settle in time",
     evidence: Evidence::LastOfShard(&[

@@ -15,7 +15,7 @@ use crate::facts::slot_history::{Dispute, histories};
 use crate::facts::slot_maps::owners;
 use crate::invariant::once::{settling, state_ok_bound};
 use crate::invariant::{
-    Clause, Cost, Evidence, Findings, InvariantInfo, Scene, Scope, SettledState, Violation,
+    Clause, Cost, Evidence, Examines, Findings, InvariantInfo, Scene, Scope, SettledState, Violation,
 };
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
@@ -29,6 +29,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     cost: Cost::PerQuietTime,
     needs: &[Observable::Fact(Fact::NodeTable), Observable::Fact(Fact::ClusterState)],
     events: &[],
+    examines: Examines::Nodes,
     scope: Scope::AllMembers,
     effect: "a node did not return to cluster_state:ok in time",
     evidence: Evidence::Last(&[&[EventKind::StateFail, EventKind::StateHeld], &[EventKind::SlotsMoved]]),

@@ -10,7 +10,9 @@ use rcsim_protocol::NodeFlags;
 use crate::facts::Facts;
 use crate::facts::failure_flags::{has_flag, wrong_flags};
 use crate::invariant::once::Once;
-use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
+use crate::invariant::{
+    Cost, Evidence, Examines, Findings, Invariant, InvariantInfo, Scene, Scope, Violation,
+};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L5",
@@ -27,6 +29,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         Observable::Event(EventKind::FailReceived),
     ],
     events: &[EventKind::Fail, EventKind::FailReceived],
+    examines: Examines::Events(&[EventKind::FailCleared]),
     scope: Scope::AllMembers,
     effect: "a FAIL flag was not cleared in time",
     evidence: Evidence::Last(&[

@@ -5,7 +5,9 @@
 //! alone. Valkey trusts the gossip in a MEET before the handshake is complete (HS-5), so there the MEET itself joins the
 //! two groups. Not observed: which node sent the gossip.
 
-use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
+use crate::invariant::{
+    Cost, Evidence, Examines, Findings, Invariant, InvariantInfo, Scene, Scope, Violation,
+};
 use std::collections::{BTreeMap, BTreeSet};
 
 use litemap::LiteMap;
@@ -34,6 +36,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::Started,
         EventKind::IdentityChanged,
     ],
+    examines: Examines::Events(&[EventKind::NodeAdded, EventKind::Started]),
     scope: Scope::AllMembers,
     effect: "a node was added that should have stayed outside",
     evidence: Evidence::Moment(&[EventKind::NodeAdded, EventKind::Started]),

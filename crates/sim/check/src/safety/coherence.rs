@@ -4,7 +4,9 @@
 //! every view is checked completely.
 
 use crate::facts::own_role::is_replica;
-use crate::invariant::{Clause, Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
+use crate::invariant::{
+    Clause, Cost, Evidence, Examines, Findings, Invariant, InvariantInfo, Scene, Scope, Violation,
+};
 use rcsim_observe::reason::BindCause;
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
 use rcsim_protocol::{Change, NodeFlags, NodeIx, Slot, SlotSet};
@@ -26,6 +28,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::Promoted,
         EventKind::Started,
     ],
+    examines: Examines::Nodes,
     scope: Scope::SingleNodes,
     effect: "a node's slot map contradicted its node table",
     evidence: Evidence::Last(&[&[

@@ -9,7 +9,9 @@ use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, P
 use rcsim_protocol::{NodeIx, SharedSort};
 
 use crate::facts::Facts;
-use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
+use crate::invariant::{
+    Cost, Evidence, Examines, Findings, Invariant, InvariantInfo, Scene, Scope, Violation,
+};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S18",
@@ -21,6 +23,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     cost: Cost::PerEvent,
     needs: &[Observable::Fact(Fact::NodeTable), Observable::Event(EventKind::RoleSeen)],
     events: &[EventKind::RoleSeen, EventKind::Reconfigured, EventKind::Promoted, EventKind::Started],
+    examines: Examines::Replicas,
     scope: Scope::AllMembers,
     effect: "replicas replicated each other in a cycle",
     evidence: Evidence::Last(&[&[EventKind::RoleSeen, EventKind::Reconfigured, EventKind::Promoted]]),

@@ -7,7 +7,9 @@ use rcsim_observe::reason::BindCause;
 use rcsim_observe::{Event, EventKind, FindingKind, Observable, Record};
 
 use crate::facts::slot_history::{Dispute, histories};
-use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
+use crate::invariant::{
+    Cost, Evidence, Examines, Findings, Invariant, InvariantInfo, Scene, Scope, Violation,
+};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S13",
@@ -19,6 +21,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     cost: Cost::PerEvent,
     needs: &[Observable::Event(EventKind::SlotsMoved), Observable::Event(EventKind::KeysDropped)],
     events: &[EventKind::KeysDropped],
+    examines: Examines::Events(&[EventKind::KeysDropped]),
     scope: Scope::AllMembers,
     effect: "a master deleted keys without a valid reason",
     evidence: Evidence::Moment(&[EventKind::KeysDropped]),

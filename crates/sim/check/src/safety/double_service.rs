@@ -12,7 +12,9 @@ use rcsim_protocol::{Epoch, NodeIx, Slot};
 
 use crate::facts::Facts;
 use crate::facts::quorum::reaches_own_majority;
-use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
+use crate::invariant::{
+    Cost, Evidence, Examines, Findings, Invariant, InvariantInfo, Scene, Scope, Violation,
+};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S9",
@@ -52,6 +54,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::Healed,
         EventKind::LinkDown,
     ],
+    examines: Examines::Nodes,
     scope: Scope::AllMembers,
     effect: "two masters accepted writes for the same slot",
     evidence: Evidence::Last(&[

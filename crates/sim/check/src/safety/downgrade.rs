@@ -8,7 +8,9 @@ use rcsim_observe::{Event, EventKind, FindingKind, Observable, Place, Record};
 use rcsim_protocol::{Epoch, NodeIx, SlotSet};
 
 use crate::facts::slot_history::{Dispute, histories};
-use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
+use crate::invariant::{
+    Cost, Evidence, Examines, Findings, Invariant, InvariantInfo, Scene, Scope, Violation,
+};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S8",
@@ -22,6 +24,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     cost: Cost::PerEvent,
     needs: &[Observable::Reason(EventKind::SlotsMoved)],
     events: &[EventKind::SlotsMoved],
+    examines: Examines::Events(&[EventKind::SlotsMoved]),
     scope: Scope::AllMembers,
     effect: "slots went to a master with an outdated claim",
     evidence: Evidence::Moment(&[EventKind::SlotsMoved]),

@@ -1,6 +1,8 @@
 //! S2: a vote is sent only after it is durable on the voter's disk.
 
-use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
+use crate::invariant::{
+    Cost, Evidence, Examines, Findings, Invariant, InvariantInfo, Scene, Scope, Violation,
+};
 use rcsim_observe::{Event, EventKind, FindingKind, Observable, Record};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
@@ -12,6 +14,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     cost: Cost::PerEvent,
     needs: &[Observable::Event(EventKind::VoteSent)],
     events: &[EventKind::VoteSent],
+    examines: Examines::Events(&[EventKind::VoteSent]),
     scope: Scope::SingleNodes,
     effect: "a vote was sent before it was saved",
     evidence: Evidence::Moment(&[EventKind::VoteSent]),

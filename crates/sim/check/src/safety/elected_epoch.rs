@@ -8,7 +8,9 @@ use rcsim_observe::{Event, EventKind, FindingKind, Observable, Record};
 use rcsim_protocol::Epoch;
 
 use crate::facts::counted_votes::Win;
-use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
+use crate::invariant::{
+    Cost, Evidence, Examines, Findings, Invariant, InvariantInfo, Scene, Scope, Violation,
+};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S3",
@@ -20,6 +22,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     cost: Cost::PerEvent,
     needs: &[Observable::Event(EventKind::ElectionWon)],
     events: &[EventKind::ElectionWon],
+    examines: Examines::Events(&[EventKind::ElectionWon]),
     scope: Scope::SingleNodes,
     effect: "two replicas were elected in one epoch",
     evidence: Evidence::Last(&[&[EventKind::Promoted]]),

@@ -10,7 +10,9 @@ use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, P
 use rcsim_protocol::{Change, NodeFlags, NodeIx, Offset};
 
 use crate::facts::own_role::master_of;
-use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
+use crate::invariant::{
+    Cost, Evidence, Examines, Findings, Invariant, InvariantInfo, Scene, Scope, Violation,
+};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S24",
@@ -35,6 +37,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::Promoted,
         EventKind::Reconfigured,
     ],
+    examines: Examines::Events(&[EventKind::ElectionStarted]),
     scope: Scope::AllMembers,
     effect: "a replica did not let a replica with more data go first",
     evidence: Evidence::Last(&[&[EventKind::ElectionStarted], &[EventKind::ElectionScheduled]]),

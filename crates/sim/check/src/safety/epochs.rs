@@ -12,7 +12,9 @@ use rcsim_protocol::{Epoch, NodeFlags, NodeIx};
 
 use crate::facts::past_events::is_end;
 use crate::facts::promises::Forgotten;
-use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
+use crate::invariant::{
+    Cost, Evidence, Examines, Findings, Invariant, InvariantInfo, Scene, Scope, Violation,
+};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S5",
@@ -51,6 +53,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::Exited,
         EventKind::IdentityChanged,
     ],
+    examines: Examines::Nodes,
     scope: Scope::SingleNodes,
     effect: "a node's epoch went backwards or was inconsistent",
     evidence: Evidence::Moment(&[

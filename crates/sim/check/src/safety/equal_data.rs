@@ -14,7 +14,9 @@ use rcsim_protocol::arguments::quoted;
 use rcsim_protocol::{Offset, ReplicationId, Slot, SlotSet};
 
 use crate::facts::own_role::master_of;
-use crate::invariant::{Clause, Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
+use crate::invariant::{
+    Clause, Cost, Evidence, Examines, Findings, Invariant, InvariantInfo, Scene, Scope, Violation,
+};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S14",
@@ -26,6 +28,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     cost: Cost::PerEvent,
     needs: &[Observable::Fact(Fact::DataDigest)],
     events: &[EventKind::StreamMark, EventKind::ReplicationUp],
+    examines: Examines::Replicas,
     scope: Scope::SingleNodes,
     effect: "nodes at the same replication offset had different data",
     evidence: Evidence::LastInSlot(&[

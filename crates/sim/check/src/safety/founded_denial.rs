@@ -9,7 +9,9 @@ use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, P
 use rcsim_protocol::{Change, Epoch, NodeFlags, NodeIx};
 
 use crate::facts::own_role::{is_master_with_slots, master_of};
-use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
+use crate::invariant::{
+    Cost, Evidence, Examines, Findings, Invariant, InvariantInfo, Scene, Scope, Violation,
+};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S33",
@@ -27,6 +29,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         Observable::Event(EventKind::VoteGranted),
     ],
     events: &[EventKind::ElectionStarted, EventKind::VoteGranted, EventKind::VoteDenied],
+    examines: Examines::Events(&[EventKind::VoteGranted, EventKind::VoteDenied]),
     scope: Scope::AllMembers,
     effect: "a master denied a vote that it should have granted",
     evidence: Evidence::Moment(&[EventKind::VoteDenied]),

@@ -11,7 +11,9 @@ use rcsim_observe::{
 use crate::facts::Facts;
 use crate::facts::cluster_state::{has_reason_to_be_down, longest_hold_ns};
 use crate::facts::own_role::is_master;
-use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
+use crate::invariant::{
+    Cost, Evidence, Examines, Findings, Invariant, InvariantInfo, Scene, Scope, Violation,
+};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S32",
@@ -46,6 +48,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::RoleSeen,
         EventKind::NodeRemoved,
     ],
+    examines: Examines::Nodes,
     scope: Scope::SingleNodes,
     effect: "a node refused clients without a reason",
     evidence: Evidence::Last(&[&[EventKind::StateFail, EventKind::Started]]),

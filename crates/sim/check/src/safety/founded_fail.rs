@@ -14,7 +14,9 @@ use rcsim_protocol::{Change, Gather, NodeFlags, NodeIx};
 
 use crate::facts::failure_flags::SILENT;
 use crate::facts::own_role::{is_master, is_master_with_slots};
-use crate::invariant::{Clause, Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
+use crate::invariant::{
+    Clause, Cost, Evidence, Examines, Findings, Invariant, InvariantInfo, Scene, Scope, Violation,
+};
 use crate::turn::Turn;
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
@@ -45,6 +47,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::NodeRemoved,
         EventKind::Started,
     ],
+    examines: Examines::Events(&[EventKind::Fail, EventKind::FailReceived]),
     scope: Scope::AllMembers,
     effect: "a node was marked FAIL without a proper majority",
     evidence: Evidence::Moment(&[EventKind::Fail, EventKind::FailReceived]),

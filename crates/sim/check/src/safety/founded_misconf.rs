@@ -8,7 +8,9 @@ use rcsim_observe::impact::{DownCause, Refusals};
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, Observable, Place, Reconfiguration, Record};
 
 use crate::facts::own_role::is_master;
-use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
+use crate::invariant::{
+    Cost, Evidence, Examines, Findings, Invariant, InvariantInfo, Scene, Scope, Violation,
+};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S39",
@@ -32,6 +34,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::RdbSaveFailed,
         EventKind::AofError,
     ],
+    examines: Examines::Nodes,
     scope: Scope::SingleNodes,
     effect: "a master refused writes with MISCONF without a reason",
     evidence: Evidence::Last(&[&[EventKind::RdbSaved], &[EventKind::RdbSaveFailed]]),

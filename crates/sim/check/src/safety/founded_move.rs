@@ -9,7 +9,9 @@ use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, P
 use rcsim_protocol::{Change, NodeIx};
 
 use crate::facts::own_role::master_of;
-use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
+use crate::invariant::{
+    Cost, Evidence, Examines, Findings, Invariant, InvariantInfo, Scene, Scope, Violation,
+};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S38",
@@ -28,6 +30,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::RoleSeen,
         EventKind::SlotsMoved,
     ],
+    examines: Examines::Events(&[EventKind::Reconfigured]),
     scope: Scope::SingleNodes,
     effect: "a node followed another master without a reason",
     evidence: Evidence::Last(&[&[EventKind::Reconfigured]]),

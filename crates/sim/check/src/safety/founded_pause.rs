@@ -8,7 +8,9 @@ use rcsim_observe::{Event, EventKind, Fact, FindingKind, Observable, Place, Reco
 
 use crate::facts::Facts;
 use crate::facts::own_role::is_master_with_slots;
-use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
+use crate::invariant::{
+    Cost, Evidence, Examines, Findings, Invariant, InvariantInfo, Scene, Scope, Violation,
+};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S34",
@@ -32,6 +34,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::ManualFailoverPaused,
         EventKind::SlotMigration,
     ],
+    examines: Examines::Nodes,
     scope: Scope::SingleNodes,
     effect: "a master kept its clients paused without a reason",
     evidence: Evidence::Last(&[&[EventKind::ShutdownCancelled], &[EventKind::ShutdownWaits]]),

@@ -3,7 +3,9 @@
 //! Any packet proves that its sender is alive, even while the PONGs are missing (FD-2). The silence is measured by the
 //! node's own clock.
 
-use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
+use crate::invariant::{
+    Cost, Evidence, Examines, Findings, Invariant, InvariantInfo, Scene, Scope, Violation,
+};
 use rcsim_observe::{Event, EventKind, FindingKind, Observable, Record};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
@@ -16,6 +18,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     cost: Cost::PerEvent,
     needs: &[Observable::Event(EventKind::Pfail)],
     events: &[EventKind::Pfail],
+    examines: Examines::Events(&[EventKind::Pfail]),
     scope: Scope::AllMembers,
     effect: "a node suspected a node that it had just heard from",
     evidence: Evidence::Last(&[&[EventKind::Pfail]]),

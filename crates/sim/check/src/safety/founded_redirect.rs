@@ -5,6 +5,7 @@
 //! without a reason is a mere suspect for some cron periods.
 
 use litemap::LiteMap;
+use rcsim_observe::outcome::Subject;
 use rcsim_observe::{
     Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record, Redirection, RedirectionKind,
 };
@@ -12,7 +13,9 @@ use rcsim_protocol::Slot;
 
 use crate::facts::Facts;
 use crate::facts::own_role::is_master;
-use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
+use crate::invariant::{
+    Cost, Evidence, Examines, Findings, Invariant, InvariantInfo, Scene, Scope, Violation,
+};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S36",
@@ -38,6 +41,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::NodeRemoved,
         EventKind::IdentityChanged,
     ],
+    examines: Examines::OwnCount(Subject::Replies),
     scope: Scope::SingleNodes,
     effect: "a node redirected a client without a reason",
     evidence: Evidence::OF_SLOTS,
@@ -72,9 +76,14 @@ pub(crate) struct FoundedRedirect {
     changed_ns: LiteMap<Place, u64>,
     /// One suspect for each node is enough, because a node is reported only once.
     suspects: LiteMap<Place, Suspect>,
+    redirections: u64,
 }
 
 impl Invariant for FoundedRedirect {
+    fn examined(&self) -> u64 {
+        self.redirections
+    }
+
     fn observe(&mut self, record: &Record, _: Scene<'_>, _: &mut dyn Findings) {
         let Some(place) = record.place else { return };
         self.changed_ns.insert(place, record.at_ns);
@@ -89,6 +98,7 @@ impl Invariant for FoundedRedirect {
         if has_changed || place.0 >= scene.world.place_count() || self.suspects.contains_key(&place) {
             return false;
         }
+        self.redirections += 1;
         if scene.running(place).is_none_or(|node| has_reason(node, redirection)) {
             return false;
         }

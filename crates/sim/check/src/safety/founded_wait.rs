@@ -13,7 +13,9 @@ use rcsim_protocol::{NodeFlags, NodeIx};
 
 use crate::facts::Facts;
 use crate::facts::own_role::{is_master, master_of};
-use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
+use crate::invariant::{
+    Cost, Evidence, Examines, Findings, Invariant, InvariantInfo, Scene, Scope, Violation,
+};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S35",
@@ -41,6 +43,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::Reconfigured,
         EventKind::ClockJumped,
     ],
+    examines: Examines::Events(&[EventKind::ElectionStarted]),
     scope: Scope::SingleNodes,
     effect: "a replica started no election although nothing kept it from one",
     evidence: Evidence::Last(&[&[EventKind::CannotFailover], &[EventKind::Fail, EventKind::FailReceived]]),

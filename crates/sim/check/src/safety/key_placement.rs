@@ -13,7 +13,9 @@ use rcsim_protocol::{Offset, SlotSet};
 use crate::facts::group::groups;
 use crate::facts::own_role::is_master;
 use crate::facts::slot_history::{SlotHistory, histories};
-use crate::invariant::{Cost, Evidence, Findings, InvariantInfo, Scene, Scope, SettledState, Violation};
+use crate::invariant::{
+    Cost, Evidence, Examines, Findings, InvariantInfo, Scene, Scope, SettledState, Violation,
+};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S12",
@@ -25,6 +27,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     cost: Cost::PerQuietTime,
     needs: &[Observable::Fact(Fact::NodeTable), Observable::Fact(Fact::Keys)],
     events: &[EventKind::Promoted, EventKind::SlotsMoved],
+    examines: Examines::Nodes,
     scope: Scope::AllMembers,
     effect: "a master kept keys of a slot that it does not own",
     evidence: Evidence::Last(&[

@@ -12,7 +12,9 @@ use rcsim_protocol::{NodeFlags, NodeIx};
 use crate::facts::Facts;
 use crate::facts::own_role::is_master_with_slots;
 use crate::facts::time_limits::SECOND_NS;
-use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
+use crate::invariant::{
+    Cost, Evidence, Examines, Findings, Invariant, InvariantInfo, Scene, Scope, Violation,
+};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S37",
@@ -40,6 +42,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::FaultEnded,
         EventKind::Healed,
     ],
+    examines: Examines::Events(&[EventKind::FailCleared]),
     scope: Scope::SingleNodes,
     effect: "a node kept the FAIL flag of a node that had answered",
     evidence: Evidence::Last(&[&[EventKind::Fail, EventKind::FailReceived]]),

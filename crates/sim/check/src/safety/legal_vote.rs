@@ -9,7 +9,9 @@ use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, P
 use rcsim_protocol::{Epoch, NodeIx, Slot, SlotSet};
 
 use crate::facts::own_role::master_of;
-use crate::invariant::{Clause, Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
+use crate::invariant::{
+    Clause, Cost, Evidence, Examines, Findings, Invariant, InvariantInfo, Scene, Scope, Violation,
+};
 
 mod races;
 
@@ -31,6 +33,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         Observable::Event(EventKind::VoteGranted),
     ],
     events: &[EventKind::ElectionStarted, EventKind::VoteGranted, EventKind::SlotsMoved, EventKind::LinkUp],
+    examines: Examines::Events(&[EventKind::VoteGranted]),
     scope: Scope::SingleNodes,
     effect: "a node granted a vote that it should have refused",
     evidence: Evidence::Moment(&[EventKind::VoteGranted]),

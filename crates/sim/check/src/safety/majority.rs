@@ -6,7 +6,9 @@
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, Observable, Record};
 
 use crate::facts::counted_votes::Win;
-use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
+use crate::invariant::{
+    Cost, Evidence, Examines, Findings, Invariant, InvariantInfo, Scene, Scope, Violation,
+};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S4",
@@ -23,6 +25,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         Observable::Event(EventKind::ElectionWon),
     ],
     events: &[EventKind::ElectionWon],
+    examines: Examines::Events(&[EventKind::ElectionWon]),
     scope: Scope::AllMembers,
     effect: "a replica was elected without a proper majority",
     evidence: Evidence::Moment(&[EventKind::ElectionWon]),

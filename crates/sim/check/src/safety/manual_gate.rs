@@ -12,7 +12,9 @@ use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, P
 use rcsim_protocol::Offset;
 
 use crate::facts::own_role::master_of;
-use crate::invariant::{Clause, Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
+use crate::invariant::{
+    Clause, Cost, Evidence, Examines, Findings, Invariant, InvariantInfo, Scene, Scope, Violation,
+};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S20",
@@ -39,6 +41,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::ElectionStarted,
         EventKind::Promoted,
     ],
+    examines: Examines::Events(&[EventKind::ManualFailoverPaused]),
     scope: Scope::AllMembers,
     effect: "a manual failover went ahead without its safeguards",
     evidence: Evidence::Last(&[

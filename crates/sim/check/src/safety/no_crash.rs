@@ -4,7 +4,9 @@
 //! none for a crash that a DEBUG command ordered, or for a server that gives up on its disk on purpose. The model has no
 //! reports: where a real server is known to crash, it ends with an event.
 
-use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
+use crate::invariant::{
+    Cost, Evidence, Examines, Findings, Invariant, InvariantInfo, Scene, Scope, Violation,
+};
 use rcsim_observe::reason::ExitCause;
 use rcsim_observe::{Event, EventKind, FindingKind, Record};
 
@@ -18,6 +20,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     cost: Cost::PerEvent,
     needs: &[],
     events: &[EventKind::Exited, EventKind::InvalidReply],
+    examines: Examines::Nodes,
     scope: Scope::SingleNodes,
     effect: "a server crashed",
     evidence: Evidence::Moment(&[EventKind::Exited, EventKind::InvalidReply]),

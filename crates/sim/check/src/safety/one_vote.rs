@@ -5,7 +5,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
+use crate::invariant::{
+    Cost, Evidence, Examines, Findings, Invariant, InvariantInfo, Scene, Scope, Violation,
+};
 use litemap::LiteMap;
 use rcsim_observe::{Event, EventKind, FindingKind, Observable, Place, Record};
 use rcsim_protocol::{Epoch, NodeIx};
@@ -20,6 +22,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     cost: Cost::PerEvent,
     needs: &[Observable::Event(EventKind::VoteSent)],
     events: &[EventKind::VoteGranted, EventKind::VoteSent],
+    examines: Examines::Events(&[EventKind::VoteSent]),
     scope: Scope::SingleNodes,
     effect: "a master voted twice in one epoch",
     evidence: Evidence::Moment(&[EventKind::VoteSent]),

@@ -8,6 +8,7 @@
 use std::collections::BTreeMap;
 
 use litemap::LiteMap;
+use rcsim_observe::outcome::Subject;
 use rcsim_observe::reason::ReconfigureCause;
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
 use rcsim_protocol::{NodeFlags, NodeIx, SharedSort};
@@ -15,7 +16,9 @@ use rcsim_protocol::{NodeFlags, NodeIx, SharedSort};
 use crate::facts::failure_flags::{ORPHANED_FOR_NS, SILENT};
 use crate::facts::own_role::{has_spare_replica, master_of};
 use crate::facts::time_limits::CRON_NS;
-use crate::invariant::{Clause, Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
+use crate::invariant::{
+    Clause, Cost, Evidence, Examines, Findings, Invariant, InvariantInfo, Scene, Scope, Violation,
+};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S23",
@@ -45,6 +48,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::NodeRemoved,
         EventKind::ClockJumped,
     ],
+    examines: Examines::OwnCount(Subject::Events),
     scope: Scope::AllMembers,
     effect: "a replica migrated to another master when it should have stayed",
     evidence: Evidence::Last(&[&[EventKind::Reconfigured], &[EventKind::Fail, EventKind::FailReceived]]),
@@ -71,9 +75,14 @@ struct TableHistory {
 #[derive(Clone, Default)]
 pub(crate) struct ReplicaMigration {
     tables: LiteMap<Place, TableHistory>,
+    migrations: u64,
 }
 
 impl Invariant for ReplicaMigration {
+    fn examined(&self) -> u64 {
+        self.migrations
+    }
+
     fn begin(&mut self, scene: Scene<'_>) {
         // A server binary has run before time 0, and may have been waiting since.
         for (place, node) in scene.all_running() {
@@ -96,6 +105,7 @@ impl Invariant for ReplicaMigration {
                 table.orphaned_ns.values_mut().for_each(|it| *it = local_ns.min(*it))
             }
             Event::Reconfigured { master, cause, .. } => {
+                self.migrations += u64::from(cause == ReconfigureCause::Migration);
                 if cause == ReconfigureCause::Migration
                     && let Some((why, case)) = forbidden_target(node, master, scene)
                         .or_else(|| table.short_wait(master, local_ns))

@@ -3,11 +3,12 @@
 //! A server has separate code for the reply to a blocked client, and often one for each way to release it.
 
 use rcsim_observe::binaries::Exchange;
+use rcsim_observe::outcome::Subject;
 use rcsim_observe::{EventKind, FindingKind};
 use rcsim_protocol::Reply;
 
-use crate::invariant::replies::{judge_replies, reply_of};
-use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope};
+use crate::invariant::replies::{count_replies, judge_replies, reply_of};
+use crate::invariant::{Cost, Evidence, Examines, Findings, Invariant, InvariantInfo, Scene, Scope};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S31",
@@ -19,6 +20,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     cost: Cost::PerEvent,
     needs: &[],
     events: &[],
+    examines: Examines::OwnCount(Subject::Replies),
     scope: Scope::BinaryReplies,
     effect: "a blocking command returned the wrong type",
     evidence: Evidence::Last(&[&[EventKind::Promoted, EventKind::Reconfigured, EventKind::SlotsMoved]]),
@@ -31,11 +33,21 @@ const MANUAL: &str = "\
 of items, such as two for `WAITAOF`. `WAIT`, `WAITAOF`, `BLMOVE` and `BRPOPLPUSH` are judged only with their released
 number of arguments, so a patch may give them an option that changes the reply.";
 
+const BLOCKING_COMMANDS: &str =
+    "wait waitaof blpop brpop blmpop bzmpop bzpopmin bzpopmax blmove brpoplpush xread xreadgroup";
+
 #[derive(Clone, Default)]
-pub(crate) struct ReplyType;
+pub(crate) struct ReplyType {
+    replies: u64,
+}
 
 impl Invariant for ReplyType {
+    fn examined(&self) -> u64 {
+        self.replies
+    }
+
     fn observe_exchanges(&mut self, exchanges: &[Exchange], scene: Scene<'_>, findings: &mut dyn Findings) {
+        self.replies += count_replies(exchanges, BLOCKING_COMMANDS);
         judge_replies(&DESCRIPTION, wrong_type, exchanges, scene, findings);
     }
 }

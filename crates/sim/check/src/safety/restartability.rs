@@ -9,7 +9,9 @@ use rcsim_observe::reason::ExitCause;
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, Observable, Record};
 
 use crate::facts::promises::Forgotten;
-use crate::invariant::{Clause, Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
+use crate::invariant::{
+    Clause, Cost, Evidence, Examines, Findings, Invariant, InvariantInfo, Scene, Scope, Violation,
+};
 use saved_views::SavedViews;
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
@@ -42,6 +44,12 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::Started,
         EventKind::Exited,
     ],
+    examines: Examines::Events(&[
+        EventKind::Crashed,
+        EventKind::PoweredOff,
+        EventKind::Exited,
+        EventKind::Started,
+    ]),
     scope: Scope::SingleNodes,
     effect: "a node did not restart with its saved configuration",
     evidence: Evidence::Last(&[&[EventKind::Exited, EventKind::Started, EventKind::IdentityChanged]]),

@@ -13,7 +13,9 @@ use rcsim_protocol::{NodeIx, Settings};
 use crate::facts::own_role::{is_master, master_of};
 use crate::facts::past_events::has_flushed_data;
 use crate::facts::time_limits::SECOND_NS;
-use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
+use crate::invariant::{
+    Cost, Evidence, Examines, Findings, Invariant, InvariantInfo, Scene, Scope, Violation,
+};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S11",
@@ -42,6 +44,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::Exited,
         EventKind::ClockJumped,
     ],
+    examines: Examines::Events(&[EventKind::Promoted]),
     scope: Scope::AllMembers,
     effect: "a replica with missing or outdated data was elected",
     evidence: Evidence::Last(&[

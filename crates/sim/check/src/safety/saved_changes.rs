@@ -5,7 +5,9 @@
 //! it looks at an unsaved change when the node has its next event, and at the end of the run.
 
 use crate::facts::own_role::is_replica;
-use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
+use crate::invariant::{
+    Cost, Evidence, Examines, Findings, Invariant, InvariantInfo, Scene, Scope, Violation,
+};
 use litemap::LiteMap;
 use rcsim_observe::reason::{
     AddressSource, BindCause, CloseCause, Departure, EpochCause, OpenCause, PromotionCause, ReconfigureCause,
@@ -42,6 +44,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::PoweredOff,
         EventKind::Exited,
     ],
+    examines: Examines::Events(&[EventKind::ConfigSaved]),
     scope: Scope::SingleNodes,
     effect: "a node did not save a change in nodes.conf",
     evidence: Evidence::Last(&[&[EventKind::ConfigSaved]]),

@@ -15,7 +15,9 @@ use rcsim_observe::{
 
 use crate::facts::own_role::is_master;
 use crate::facts::time_limits::SECOND_NS;
-use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
+use crate::invariant::{
+    Cost, Evidence, Examines, Findings, Invariant, InvariantInfo, Scene, Scope, Violation,
+};
 use stale_state::{StaleStates, lacks_majority};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
@@ -52,6 +54,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::Fail,
         EventKind::FailReceived,
     ],
+    examines: Examines::Nodes,
     scope: Scope::AllMembers,
     effect: "a master served clients when it should have refused them",
     evidence: Evidence::Last(&[&[EventKind::StateOk], &[EventKind::StateFail, EventKind::Started]]),

@@ -2,7 +2,9 @@
 //!
 //! A replica only logs such an error, and its offset still follows its master's, so nothing else may show the damage.
 
-use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
+use crate::invariant::{
+    Cost, Evidence, Examines, Findings, Invariant, InvariantInfo, Scene, Scope, Violation,
+};
 use rcsim_observe::{Event, EventKind, FindingKind, Observable, Record};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
@@ -15,6 +17,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     cost: Cost::PerEvent,
     needs: &[Observable::Event(EventKind::ReplicationError)],
     events: &[EventKind::ReplicationError],
+    examines: Examines::Replicas,
     scope: Scope::SingleNodes,
     effect: "a replica could not apply its master's replication stream",
     evidence: Evidence::Moment(&[EventKind::ReplicationError]),

@@ -3,7 +3,9 @@
 //! The winner of an election takes the epoch in which it was elected. A later epoch may be that of another election
 //! (EL-18). After a TAKEOVER the node must outrank the master that it replaces, or the others ignore its claim.
 
-use crate::invariant::{Clause, Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
+use crate::invariant::{
+    Clause, Cost, Evidence, Examines, Findings, Invariant, InvariantInfo, Scene, Scope, Violation,
+};
 use litemap::LiteMap;
 use rcsim_observe::reason::{EpochCause, PromotionCause};
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, Observable, Place, Record};
@@ -30,6 +32,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::Promoted,
         EventKind::Started,
     ],
+    examines: Examines::Events(&[EventKind::Promoted]),
     scope: Scope::SingleNodes,
     effect: "a promoted replica took the wrong config epoch",
     evidence: Evidence::Last(&[&[EventKind::Promoted, EventKind::ConfigEpochChanged]]),

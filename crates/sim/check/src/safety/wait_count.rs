@@ -3,6 +3,7 @@
 //! Operations are seen a little after their end. So only a SET or an INCR is checked whose result the master still has:
 //! a replica that has acknowledged it must have the same value. A node whose data may have been replaced since counts too.
 
+use rcsim_observe::outcome::Subject;
 use rcsim_observe::{
     Event, EventKind, Fact, FindingKind, Observable, Operation, OperationKind, OperationOutcome, Place,
 };
@@ -10,7 +11,9 @@ use rcsim_protocol::key_slot;
 
 use crate::facts::own_role::{is_master, master_of};
 use crate::facts::past_events::is_end;
-use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
+use crate::invariant::{
+    Cost, Evidence, Examines, Findings, Invariant, InvariantInfo, Scene, Scope, Violation,
+};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S29",
@@ -21,6 +24,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     cost: Cost::PerEvent,
     needs: &[Observable::Fact(Fact::Keys)],
     events: &[],
+    examines: Examines::OwnCount(Subject::Replies),
     scope: Scope::AllMembers,
     effect: "WAIT counted a replica that did not have the write",
     evidence: Evidence::Last(&[&[EventKind::ReplicationDown, EventKind::ReplicationUp, EventKind::Promoted]]),
@@ -34,15 +38,22 @@ after the reply, and only if the master still has that value. A node that has di
 write is assumed to have had it. The exemption is `replica-obeys-maxmemory`.";
 
 #[derive(Clone, Default)]
-pub(crate) struct WaitCount;
+pub(crate) struct WaitCount {
+    confirmations: u64,
+}
 
 impl Invariant for WaitCount {
+    fn examined(&self) -> u64 {
+        self.confirmations
+    }
+
     fn observe_operations(
         &mut self,
         operations: &[Operation],
         scene: Scene<'_>,
         findings: &mut dyn Findings,
     ) {
+        self.confirmations += operations.iter().filter(|it| it.replicas > Some(0)).count() as u64;
         for violation in operations.iter().filter_map(|operation| check(operation, scene)) {
             findings.report(scene, violation);
         }

@@ -1,11 +1,12 @@
 //! S30: EXEC runs all commands since MULTI, or none.
 
 use rcsim_observe::binaries::Exchange;
+use rcsim_observe::outcome::Subject;
 use rcsim_observe::{EventKind, FindingKind};
 use rcsim_protocol::Reply;
 
-use crate::invariant::replies::{error_code, judge_replies, reply_of};
-use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope};
+use crate::invariant::replies::{count_replies, error_code, judge_replies, reply_of};
+use crate::invariant::{Cost, Evidence, Examines, Findings, Invariant, InvariantInfo, Scene, Scope};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S30",
@@ -17,6 +18,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     cost: Cost::PerEvent,
     needs: &[],
     events: &[],
+    examines: Examines::OwnCount(Subject::Replies),
     scope: Scope::BinaryReplies,
     effect: "EXEC ran other commands than the client sent",
     evidence: Evidence::Last(&[&[EventKind::Promoted, EventKind::Reconfigured, EventKind::SlotsMoved]]),
@@ -37,10 +39,17 @@ connection, so a wrong one among them leaves the invariant not judged. A command
 sends, whatever `rename-command` has put behind it.";
 
 #[derive(Clone, Default)]
-pub(crate) struct WholeTransaction;
+pub(crate) struct WholeTransaction {
+    replies: u64,
+}
 
 impl Invariant for WholeTransaction {
+    fn examined(&self) -> u64 {
+        self.replies
+    }
+
     fn observe_exchanges(&mut self, exchanges: &[Exchange], scene: Scene<'_>, findings: &mut dyn Findings) {
+        self.replies += count_replies(exchanges, "exec");
         judge_replies(&DESCRIPTION, partial_transaction, exchanges, scene, findings);
     }
 }

@@ -3,10 +3,11 @@
 use rcsim_protocol::Version;
 use rcsim_protocol::settings::Release;
 use rcsim_scenario::{
-    ClientSpec, Cluster, DiskSpec, Distribution, Expectation, LostWrites, NetworkSpec, NodeOverride, Pacing,
-    ProcessSpec, Rate, Ratio, Scenario, Shift, SlotRange, Span,
+    ClientSpec, Cluster, DiskSpec, Distribution, NetworkSpec, NodeOverride, Pacing, ProcessSpec, Rate, Ratio,
+    Scenario, Shift, SlotRange, Span,
 };
 
+use super::ORDERLY_EXPECTATIONS;
 use super::atomic_moves::Dialect;
 use super::busy_slots::BusySlots;
 use super::dice::{Dice, ms};
@@ -168,8 +169,7 @@ impl Setup {
             self.draw_devices(&mut scenario, dice);
         } else if !self.clients.is_empty() && self.versions.is_empty() {
             // MIGRATE to an older version fails, and an operator who goes on then loses keys.
-            let no_loss = Expectation::LostAcknowledgedWrites(LostWrites::NONE);
-            scenario.expect = vec![no_loss, Expectation::Linearizable(true)];
+            scenario.expect = ORDERLY_EXPECTATIONS.to_vec();
         }
         (self.theme.adapt)(&mut scenario, dice);
         // A lone replica cannot get another master while it loads.

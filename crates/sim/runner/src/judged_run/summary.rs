@@ -2,17 +2,19 @@
 
 use std::mem::take;
 
-use rcsim_check::{Checks, LostKeys, OperationLog, Scope, StaleRead, history, invariants, stale_reads};
+use rcsim_check::{
+    Checks, LostKeys, OperationLog, RunTotals, Scope, StaleRead, history, invariants, stale_reads,
+};
 use rcsim_engine::Engine;
 use rcsim_observe::binaries::BinaryReport;
 use rcsim_observe::circumstances::Circumstances;
-use rcsim_observe::summary::{Failover, Summary, Verdict};
+use rcsim_observe::summary::{Failover, NodeSummary, Summary, Verdict};
 use rcsim_observe::{
     Application, ClientFailure, Consistency, Ending, FaultLedger, Finding, Impact, InvariantGuide, Judgement,
-    LastingOutage, Loss, Names, Operation, Place, Record, Unjudged, WorldView,
+    LastingOutage, Loss, Names, NodeStatus, Operation, Place, Record, Unjudged, WorldView,
 };
 use rcsim_protocol::SharedSort;
-use rcsim_scenario::{Action, Expectation, Scenario};
+use rcsim_scenario::{Action, Expectation, MemberRole, Scenario};
 use rcsim_world::{Tally, World};
 
 use super::{JudgedRun, final_views};
@@ -97,6 +99,8 @@ impl Collected {
         let (results, unjudged) = expected.as_mut().map(|it| it.take_into(&mut findings)).unwrap_or_default();
         findings.shared_sort_by_key(|finding| finding.at_ns);
         let circumstances = end.circumstances(&operations);
+        let nodes = world.node_summaries();
+        let judgement = judgement(judge, world, &nodes, now_ns);
 
         let mut summary = Summary {
             scenario: world.scenario().name.clone(),
@@ -118,7 +122,7 @@ impl Collected {
             ending: end.ending,
             consistency: end.consistency,
             failovers,
-            nodes: world.node_summaries(),
+            nodes,
             expectations: results,
             records,
             operations: match options.operations {
@@ -126,7 +130,7 @@ impl Collected {
                 false => Vec::new(),
             },
             names: Names { standalone_servers: standalone_servers(world.scenario()), ..world.names() },
-            judgement: judgement(judge, world, now_ns),
+            judgement,
             impact,
             circumstances,
             applications: end.applications,
@@ -301,19 +305,33 @@ impl<'a> FinalState<'a> {
 }
 
 /// The invariants that apply to this run, and what its findings leave unsaid about them.
-fn judgement(judge: &Judge, world: &World, now_ns: u64) -> Judgement {
+fn judgement(judge: &Judge, world: &World, nodes: &[NodeSummary], now_ns: u64) -> Judgement {
     let has_replies = !world.binaries().exchanges().is_empty();
     let has_cluster = !world.scenario().cluster.is_absent();
     let applicable = invariants()
         .iter()
         .filter(|it| has_replies || it.scope != Scope::BinaryReplies)
         .filter(|it| has_cluster || Checks::needs_no_cluster(it));
+    let totals = RunTotals {
+        nodes: nodes.len() as u64,
+        replicas: replica_count(world.scenario(), nodes),
+        writes: judge.ledger().followed_writes(),
+        events: world.coverage(),
+    };
     Judgement {
-        invariants: applicable.map(|invariant| invariant.id).collect(),
+        invariants: applicable.map(|invariant| (invariant.id, judge.examined(invariant, totals))).collect(),
         unjudged: judge.unjudged(&world.at(now_ns)),
         attributions: judge.attributions().to_vec(),
         doubts: Vec::new(),
     }
+}
+
+/// The number of replicas at the start or at the end, whichever is larger.
+fn replica_count(scenario: &Scenario, nodes: &[NodeSummary]) -> u64 {
+    let members = scenario.cluster.members();
+    let at_start = members.iter().filter(|it| matches!(it.role, MemberRole::Replica(_))).count();
+    let at_end = nodes.iter().filter(|it| it.role == NodeStatus::Replica).count();
+    at_start.max(at_end) as u64
 }
 
 fn standalone_servers(scenario: &Scenario) -> Vec<Place> {

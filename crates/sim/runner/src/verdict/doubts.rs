@@ -10,6 +10,7 @@ use rcsim_world::World;
 
 use super::is_expected;
 use crate::applications::have_missed_faults;
+use crate::everything::ORDERLY_EXPECTATIONS;
 use crate::expectations::ExpectationResults;
 use crate::options::Options;
 
@@ -33,8 +34,8 @@ pub(crate) fn doubts(
     if !has_idle_entry {
         all.extend(expected.unreached_entry.clone().map(Doubt::UnreachedEntry));
     }
-    // Among many generated cases, some have clients that happen not to write, for example.
-    let may_be_empty = plan.is_generated() && !plan.clients.is_empty();
+    // Nobody has asked for the expectations that the default search gives its own scenarios, whose clients may not write.
+    let may_be_empty = plan.is_generated() && plan.expect == ORDERLY_EXPECTATIONS;
     let is_open = expected.is_inconclusive || (expected.has_empty_test && !may_be_empty);
     all.extend(is_open.then_some(Doubt::OpenExpectation));
     // A run that was shortened on purpose may end before its cluster exists.
