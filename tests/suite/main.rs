@@ -26,6 +26,7 @@
 //! | `election_walk` | does a voter, or a winner, know after such a crash what it announced? |
 //! | `move_walk` | what is left of a slot on its way when a node dies, and can redis-cli mend it? |
 //! | `transaction_walk` | has it each transaction whole, or not at all? |
+//! | `library_measures`, `layout_claims`, `election_hooks`, `property_runs` | can a user's property state its claims, and does it mean what a report means? |
 //! | `properties` | do small random fault plans end without a panic and without a finding? |
 //! | `recipes` | does each test that the manual or a template teaches fail on a broken cluster? |
 //! | `drawn` | and scenarios drawn from all keys of the schema, and every workload and command without faults? |
@@ -63,6 +64,7 @@ mod conformance;
 mod crash_walk;
 mod determinism;
 mod drawn;
+mod election_hooks;
 mod election_walk;
 mod empty_master;
 mod event_loop;
@@ -81,6 +83,8 @@ mod golden;
 mod golden_file;
 mod histories;
 mod judge;
+mod layout_claims;
+mod library_measures;
 mod linearizability;
 mod long;
 mod long_runs;
@@ -91,10 +95,13 @@ mod operations;
 mod operator;
 mod outline;
 mod outside;
+mod own_election;
+mod own_layout;
 mod printed_paths;
 mod profiles;
 mod properties;
 mod properties_of_users;
+mod property_runs;
 #[path = "../support/random.rs"]
 mod random;
 mod readme;

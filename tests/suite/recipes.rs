@@ -55,8 +55,8 @@ fn the_property_of_the_guide_fails_without_an_aof_and_without_recovery() {
 #[ignore = "slow"]
 fn the_property_of_the_readme_fails_without_its_safeguard() {
     let broken = crate::readme::recovery().without(Rule::DownSinceIsNoted).cases(10);
-    let report = broken.run().expect_err("no replica takes over").to_string();
-    assert!(report.contains("\"recovery within 4 s\" is violated"), "{report}");
+    let report = broken.must_fail().expect("no replica takes over").to_string();
+    assert!(report.contains("outage"), "{report}");
 }
 
 /// A replica is away for long enough to be marked FAIL, and `until` comes right after its return.

@@ -219,7 +219,7 @@ impl Drop for BackgroundGateway {
                 eprintln!("the cluster and its real clients:\n{}", story.join("\n"));
             }
             // During a panic it prints its report as it is dropped.
-            drop(simulation.reporting_panics(true));
+            drop(simulation.reporting_panics(std::thread::panicking()));
         }
     }
 }

@@ -1,21 +1,22 @@
 //! The builder of a [`Simulation`].
 
 use rcsim_protocol::settings::{Reason, Releases, SettingError};
-use rcsim_protocol::{Rule, Settings, Version};
-use rcsim_scenario::{ClientSpec, Diagnostics, Distribution, NodeOverride, Scenario, Wire, setting_value};
+use rcsim_protocol::{ElectionHooks, Rule, Settings, Version};
+use rcsim_scenario::{ClientSpec, Diagnostics, Distribution, NodeOverride, Scenario, Wire, Zones};
 
-use crate::{Error, Simulation};
+use crate::{Error, Simulation, layout};
 
 /// Builds a [`Simulation`]. The defaults are three masters with a replica each, Redis' default settings and seed 1.
 #[derive(Clone, Debug)]
 pub struct Builder {
     scenario: Scenario,
     seed: u64,
+    redis_conf: Option<String>,
 }
 
 impl Builder {
     pub(crate) fn new() -> Builder {
-        Builder { scenario: Scenario::named("simulation"), seed: 1 }
+        Builder { scenario: Scenario::named("simulation"), seed: 1, redis_conf: None }
     }
 
     /// The number of masters: `n1`, `n2` … The slots are split evenly among them.
@@ -34,6 +35,25 @@ impl Builder {
     /// The server version of all nodes; by default Redis 7.0.15. [`Simulation::restart_as`] changes that of one node.
     pub fn version(mut self, version: Version) -> Builder {
         self.scenario.cluster.version = version;
+        self
+    }
+
+    /// Spreads the masters, and the nodes of each shard, over this many zones: `a`, `b` …
+    pub fn zones(mut self, zones: u8) -> Builder {
+        self.scenario.cluster.zones = Some(Zones::Count(zones));
+        self
+    }
+
+    /// The text of a redis.conf for all nodes, such as `include_str!("redis.conf")`. A [`setting`](Self::setting) overrides
+    /// it. Its passwords, users, renamed commands and addresses are left out, as in a scenario.
+    pub fn redis_conf(mut self, text: &str) -> Builder {
+        self.redis_conf = Some(text.to_owned());
+        self
+    }
+
+    /// Gives all nodes your variant of the election.
+    pub fn election(mut self, hooks: ElectionHooks) -> Builder {
+        layout::set_hooks(&mut self.scenario, &hooks);
         self
     }
 
@@ -58,7 +78,7 @@ impl Builder {
     /// A setting of all nodes, with its name and value as in `redis.conf`. Times may have a unit, as in a scenario:
     /// `1s` for `cluster-node-timeout` is `1000`. If a name is repeated, the last value applies.
     pub fn setting(mut self, name: &str, value: &str) -> Builder {
-        self.scenario.cluster.settings.push((name.to_owned(), setting_value(name, value)));
+        layout::set_setting(&mut self.scenario, name, value);
         self
     }
 
@@ -114,7 +134,7 @@ impl Builder {
     }
 
     /// Checks the cluster, and returns it as a scenario with its seed.
-    pub(crate) fn into_checked_scenario(self) -> Result<(Scenario, u64), Error> {
+    pub(crate) fn into_checked_scenario(mut self) -> Result<(Scenario, u64), Error> {
         let cluster = &self.scenario.cluster;
         let masters = cluster.masters;
         let replicas = cluster.replicas;
@@ -127,6 +147,10 @@ impl Builder {
         }
         check_settings(&cluster.settings, cluster.version).map_err(Error::Setting)?;
         check_numbers(&self.scenario).map_err(Error::Scenario)?;
+        if let Some(text) = &self.redis_conf {
+            self.scenario.cluster.settings =
+                layout::settings_with_conf(&self.scenario, text).map_err(Error::Scenario)?;
+        }
         Ok((self.scenario, self.seed))
     }
 }
@@ -154,7 +178,7 @@ pub(crate) fn check_size(masters: u16, replicas: u16) -> Result<(), Diagnostics>
 fn check_numbers(scenario: &Scenario) -> Result<(), Diagnostics> {
     /// The diagnostics for a number out of range and for a cluster that cannot be built.
     const CODES: [&str; 2] = ["RC0105", "RC0402"];
-    let read = rcsim_scenario::parse(&scenario.to_json(), "the simulation", &rcsim_runner::vocabulary());
+    let read = layout::parse_own(&scenario.to_json(), "the simulation");
     match read {
         Err(wrong) if wrong.iter().any(|it| CODES.contains(&it.code.id)) => Err(wrong),
         _ => Ok(()),

@@ -46,16 +46,29 @@ impl<'a> ClusterView<'a> {
         self.nodes().filter(|node| node.is_replica())
     }
 
-    /// The node of this name, such as `n1`; `None` if it is down, or if there is no such node.
+    /// The node of this name, such as `n1`; `None` if it is down, or if this cluster has fewer nodes.
+    ///
+    /// # Panics
+    /// If the name is neither that of a node nor of the form `n12`. A misspelt node would seem to be down for ever.
     pub fn node(self, name: &str) -> Option<ClusterNode<'a>> {
-        self.nodes().find(|node| node.name() == name)
+        let mut places = (0..self.world.place_count()).map(Place);
+        let Some(place) = places.find(|place| self.world.place_name(*place) == name) else {
+            let is_numbered = name.strip_prefix('n').is_some_and(|number| number.parse::<u16>().is_ok());
+            assert!(is_numbered, "there is no node {name:?}");
+            return None;
+        };
+        self.node_at(place)
     }
 
-    /// Whether each slot has a running master that claims it and reports `cluster_state:ok`. A master that is cut off
-    /// still counts until it notices.
+    /// Whether no slot is down, as the row `down` of a report counts it. A master serves nothing while it is paused or
+    /// stalled, while it refuses reads, and from the moment at which it is cut off.
     pub fn serves_all_slots(self) -> bool {
-        let serving = self.masters().filter(|node| node.is_running() && node.is_cluster_ok());
-        serving.fold(SlotSet::empty(), |all, node| all.union(&node.slots())).len() == SLOT_COUNT
+        self.served_slots().len() == SLOT_COUNT
+    }
+
+    pub(crate) fn served_slots(self) -> SlotSet {
+        let served = (0..self.world.place_count()).map(|index| self.world.served_slots(Place(index)));
+        served.filter(|slots| !slots.is_empty()).fold(SlotSet::empty(), |all, slots| all.union(&slots))
     }
 
     /// Everything else that is known about processes, disks and the network.
@@ -105,6 +118,11 @@ impl<'a> ClusterNode<'a> {
         self.view.owner(key_slot(key.as_bytes())) == Some(self.view.me())
     }
 
+    /// Whether it has this key in memory, even in a slot that it does not own.
+    pub fn has_key(self, key: &str) -> bool {
+        self.world.stored_value(self.place, key.as_bytes()).is_some()
+    }
+
     /// Whether it runs, and would accept a write to this key now.
     pub fn accepts_write(self, key: &str) -> bool {
         self.is_running() && self.view.accepts_write(key_slot(key.as_bytes()))
@@ -141,11 +159,6 @@ impl<'a> ClusterNode<'a> {
 
     fn flags(self, other: ClusterNode<'_>, flags: NodeFlags) -> bool {
         self.entry_of(other).is_some_and(|entry| entry.flags.any(flags))
-    }
-
-    pub(crate) fn is_connected_to(self, other: ClusterNode<'_>) -> bool {
-        self == other
-            || self.world.reaches(self.place, other.place) && self.world.reaches(other.place, self.place)
     }
 }
 

@@ -4,7 +4,7 @@ use std::fmt;
 
 use rcsim_observe::Summary;
 use rcsim_protocol::phrases::counted;
-use rcsim_scenario::{Count, LostWrites};
+use rcsim_scenario::LostWrites;
 
 use crate::rerun;
 
@@ -33,7 +33,7 @@ pub fn keeps_confirmed_writes(summary: &Summary, replicas: u32) -> Result<(), Du
     let mut lost = summary.losses.iter().filter(|loss| loss.replicas.unwrap_or(0) >= replicas);
     let Some(first) = lost.next() else { return was_judged(summary, replicas) };
     let confirmed_by = (replicas > 0).then_some(replicas);
-    rerun::report_missed_expectation(summary, LostWrites { count: Count::NONE, because: None, confirmed_by });
+    rerun::report_missed_expectation(summary, LostWrites { confirmed_by, ..LostWrites::NONE });
     let wait = first.replicas.map(|count| format!(", for which WAIT returned {count}")).unwrap_or_default();
     let count = counted(1 + lost.count(), "write");
     let client = summary.names.client(first.client);
@@ -47,7 +47,9 @@ fn was_judged(summary: &Summary, replicas: u32) -> Result<(), DurabilityError> {
     let why = match summary.why_losses_are_unknown() {
         Some(why) => why.to_owned(),
         None if summary.best_confirmation.is_some_and(|best| best >= replicas) => return Ok(()),
-        None if replicas == 0 => "no write was acknowledged".to_owned(),
+        None if replicas == 0 => {
+            "no write of a client was acknowledged; those of `command` and `cli` do not count".to_owned()
+        }
         None => format!("WAIT never returned {replicas} or more after a write"),
     };
     Err(DurabilityError(format!("lost writes were not judged: {why}")))

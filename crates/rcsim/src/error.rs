@@ -39,6 +39,15 @@ pub enum Error {
         /// The command line.
         line: String,
     },
+    /// The command depends on other commands of its connection, but [`Simulation::command`](crate::Simulation::command)
+    /// opens a new one each time.
+    #[error(
+        "{command} depends on its connection, but each `command` has a new one; use `run_async` or `add_external_client`"
+    )]
+    NeedsConnection {
+        /// The name of the command.
+        command: String,
+    },
     /// The scenario is invalid.
     #[error("{}", .0.render(Colour::Plain).trim_end())]
     Scenario(Diagnostics),

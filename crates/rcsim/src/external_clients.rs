@@ -51,12 +51,12 @@ impl Simulation {
     /// # Ok::<(), rcsim::Error>(())
     /// ```
     pub fn add_external_client(&mut self, name: &str) -> ExternalClient {
-        self.run.world_mut().add_external_client(name, None)
+        self.add_own_client(name, None)
     }
 
     /// The same for a new name, at the address that nodes see as that of the client.
     pub fn add_external_client_at(&mut self, name: &str, ip: IpAddr) -> ExternalClient {
-        self.run.world_mut().add_external_client(name, Some(ip))
+        self.add_own_client(name, Some(ip))
     }
 
     /// Gives the connections of an external client this one-way latency instead of that of the scenario.
@@ -107,6 +107,12 @@ impl Simulation {
             | ProgramInput::HostAnswered(..) => None,
         });
         received.collect()
+    }
+
+    fn add_own_client(&mut self, name: &str, ip: Option<IpAddr>) -> ExternalClient {
+        let client = self.run.world_mut().add_external_client(name, ip);
+        self.with_client(client, |client| client.judge_writes());
+        client
     }
 
     fn perform_for(&mut self, client: ExternalClient, effect: ProgramEffect) {

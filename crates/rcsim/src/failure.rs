@@ -80,14 +80,14 @@ impl Failure {
                 add_assertion(&mut summary, text);
                 rerun::test_command().unwrap_or_else(|why| why)
             }
-            (None, Ok(path)) => {
+            (None, Ok(path)) if scenario.hooks_of_test.is_none() => {
                 let path = path.display().to_string();
                 let seed = summary.seed.to_string();
                 let mut words = vec!["rcsim", "run", &path, "--seed", &seed];
                 words.extend(servers.options.iter().map(String::as_str));
                 shell::command(&words)
             }
-            (None, Err(_)) => rerun::test_command().unwrap_or_else(|why| why),
+            (None, _) => rerun::test_command().unwrap_or_else(|why| why),
         };
         Failure { file, own_file, summary: Box::new(summary), assertion, command, servers: Box::new(servers) }
     }

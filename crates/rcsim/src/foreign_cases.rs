@@ -6,12 +6,16 @@
 //! once.
 
 use std::backtrace::Backtrace;
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::panic::{self, PanicHookInfo};
 use std::sync::Once;
 
 thread_local! {
     static LAST_PANIC: RefCell<Option<Panic>> = const { RefCell::new(None) };
+    /// Whether a property will catch a panic, and show it only for its smallest case.
+    static IS_CAUGHT: Cell<bool> = const { Cell::new(false) };
+    /// The place and the message of the last such panic.
+    static CAUGHT: Cell<Option<String>> = const { Cell::new(None) };
 }
 
 /// A panic that the hook has seen.
@@ -32,6 +36,17 @@ pub(crate) fn watch_panics() {
         let earlier = panic::take_hook();
         panic::set_hook(Box::new(move |info| handle_panic(info, &*earlier)));
     });
+}
+
+/// Calls code of the test. If it panics, nothing is printed, and the error is a clause with the place and the message.
+#[cfg(feature = "proptest")]
+pub(crate) fn catch_quietly<T>(call: impl FnOnce() -> T) -> Result<T, String> {
+    watch_panics();
+    let was_caught = IS_CAUGHT.replace(true);
+    let result = panic::catch_unwind(panic::AssertUnwindSafe(call));
+    IS_CAUGHT.set(was_caught);
+    // Another hook may have replaced ours, and has then printed the message.
+    result.map_err(|_| CAUGHT.take().unwrap_or_else(|| "panicked".to_owned()))
 }
 
 /// How many reports are kept for the present panic. `None` outside a case, and if another hook has replaced ours, so that
@@ -55,6 +70,10 @@ fn handle_panic(info: &PanicHookInfo<'_>, earlier: &dyn Fn(&PanicHookInfo<'_>)) 
     let payload = info.payload();
     let message = payload.downcast_ref::<&str>().copied().or(payload.downcast_ref().map(String::as_str));
     let message = message.unwrap_or_default();
+    if IS_CAUGHT.get() {
+        let place = info.location().map(ToString::to_string).unwrap_or_default();
+        return CAUGHT.set(Some(format!("panicked at {place}: {message}")));
+    }
     let present = Panic { message: message.to_owned(), reports: Vec::new() };
     let before = LAST_PANIC.try_with(|last| last.replace(Some(present))).ok().flatten();
     if crate::failure::take_report_in_message() && is_in_case() {

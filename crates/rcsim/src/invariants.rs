@@ -51,7 +51,7 @@ impl Simulation {
 
     /// Executes events until `end_ns`, or until `must_stop`. Returns whether it has reached that time.
     pub(crate) fn advance(&mut self, end_ns: u64, must_stop: &mut dyn FnMut(&JudgedRun) -> bool) -> bool {
-        if self.invariants.0.is_empty() {
+        if self.invariants.is_empty() {
             return self.run.advance(end_ns, &mut (), must_stop);
         }
         let invariants = &mut self.invariants;
@@ -90,14 +90,32 @@ impl Invariants {
         self.0.push((name.to_owned(), Box::new(check)));
     }
 
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
     pub(crate) fn first_violation(&mut self, world: &dyn WorldView) -> Option<Violation> {
+        self.first_error(world, &|check| check.check(ClusterView::of(world)))
+    }
+
+    /// The same, but a panic counts as a violation.
+    #[cfg(feature = "proptest")]
+    pub(crate) fn first_violation_or_panic(&mut self, world: &dyn WorldView) -> Option<Violation> {
+        self.first_error(world, &|check| {
+            crate::foreign_cases::catch_quietly(|| check.check(ClusterView::of(world)))?
+        })
+    }
+
+    fn first_error(
+        &mut self,
+        world: &dyn WorldView,
+        call: &dyn Fn(&mut dyn Check) -> Result<(), String>,
+    ) -> Option<Violation> {
         for (invariant, (name, check)) in self.0.iter_mut().enumerate() {
-            if let Err(why) = check.check(ClusterView::of(world)) {
+            if let Err(why) = call(check.as_mut()) {
                 let at = Span::from_millis(world.now_ns() / 1_000_000);
-                return Some(Violation {
-                    invariant,
-                    message: format!("\"{name}\" is violated at {at}: {why}"),
-                });
+                let message = format!("\"{name}\" is violated at {at}: {why}");
+                return Some(Violation { invariant, message });
             }
         }
         None

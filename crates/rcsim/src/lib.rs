@@ -3,7 +3,7 @@
 //! | To | Use |
 //! |---|---|
 //! | check a property under generated faults | `Property` and the strategies in the module `strategies` (feature `proptest`) |
-//! | write an invariant of your own | [`ClusterView`], [`ClusterNode`], [`ensure!`] |
+//! | write your own invariant or election | [`ClusterView`], [`ClusterNode`], [`ensure!`], [`ElectionHooks`](prelude::ElectionHooks) |
 //! | crash nodes and inspect the cluster step by step | [`Simulation`], from a [`Builder`] |
 //! | run a scenario | [`parse`], [`run`], and the [`Summary`](prelude::Summary) of the run |
 //!
@@ -64,6 +64,7 @@ pub mod binaries;
 mod builder;
 mod cluster_view;
 mod confirmed_writes;
+mod connection_commands;
 mod error;
 mod external_clients;
 mod failure;
@@ -72,6 +73,7 @@ mod foreign_cases;
 #[doc(hidden)]
 pub mod internal;
 mod invariants;
+mod layout;
 mod programs;
 mod rerun;
 mod simulation;
@@ -80,6 +82,7 @@ mod states;
 pub mod strategies;
 mod targets;
 pub mod types;
+mod unseen_findings;
 
 pub use builder::Builder;
 pub use cluster_view::{ClusterNode, ClusterView};
@@ -117,15 +120,15 @@ pub mod prelude {
         Ending, Event, Finding, Loss, NodeView, Operation, OperationOutcome, Place, Process, Record,
         WorldView,
     };
-    pub use rcsim_protocol::{Command, Epoch, Reply, Rule, Slot, Version, key_slot};
+    pub use rcsim_protocol::{Command, ElectionHooks, Epoch, Reply, Rule, Slot, Version, key_slot};
     pub use rcsim_scenario::{
         Action, Address, ClientSpec, CommandLine, Count, DiskContents, Distribution, Entry, EventFilter,
         Expectation, Pacing, Profile, Rate, Ratio, ReadsFrom, Scenario, Span, Spread, State, Target, Traffic,
-        Wait, When, Workload,
+        Wait, WaitAof, When, Workload,
     };
 
     #[cfg(feature = "proptest")]
-    pub use crate::strategies::{Covered, Property, PropertyError};
+    pub use crate::strategies::{Covered, FinishedRun, Property, PropertyError};
     pub use crate::{
         Builder, ClusterNode, ClusterView, ExternalClient, Failure, Options, Received, Simulation,
     };

@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 use rcsim_observe::Summary;
 use rcsim_report::shell;
 use rcsim_runner::Options;
-use rcsim_scenario::{Colour, LostWrites, Scenario};
+use rcsim_scenario::{LostWrites, Scenario};
 
 use crate::Failure;
 use crate::failure::UsedServers;
@@ -23,6 +23,8 @@ thread_local! {
     static ATTEMPT: RefCell<Option<Attempt>> = const { RefCell::new(None) };
     /// The report of the last attempt that panicked. It is the smallest case's if proptest stops shrinking early.
     static PANIC_REPORT: RefCell<Option<String>> = const { RefCell::new(None) };
+    /// A further variable that the command needs to repeat the present failure.
+    static NEEDED_VARIABLE: Cell<Option<&'static str>> = const { Cell::new(None) };
     static IS_TEST_THREAD: Cell<Option<bool>> = const { Cell::new(None) };
 }
 
@@ -151,6 +153,15 @@ pub(crate) fn test_command() -> Result<String, String> {
     ATTEMPT.with_borrow(|attempt| command(attempt.as_ref()))
 }
 
+/// Makes the commands in a report set this variable to its present value.
+#[cfg(feature = "proptest")]
+pub(crate) fn with_variable_in_command<T>(name: &'static str, report: impl FnOnce() -> T) -> T {
+    NEEDED_VARIABLE.set(Some(name));
+    let report = report();
+    NEEDED_VARIABLE.set(None);
+    report
+}
+
 /// Saves a scenario under the last part of the test's name.
 pub(crate) fn save_faults(scenario: &Scenario) -> Result<PathBuf, String> {
     let thread = std::thread::current();
@@ -198,7 +209,8 @@ fn command_for(case: Option<(&Scenario, Inputs)>, file_suffix: &str) -> Result<S
         variables.push((CASE_VARIABLE, path.display().to_string()));
     }
     // An input that does not shrink goes unnoticed, so a saved case gets them too.
-    for name in ["PROPTEST_RNG_SEED", "PROPTEST_CASES"] {
+    let of_proptest = ["PROPTEST_RNG_SEED", "PROPTEST_CASES", "PROPTEST_MAX_SHRINK_ITERS"];
+    for name in of_proptest.into_iter().chain(NEEDED_VARIABLE.get()) {
         variables.extend(std::env::var(name).map(|value| (name, value)));
     }
     Ok(shell::with_variables(&variables, &words))
@@ -206,8 +218,7 @@ fn command_for(case: Option<(&Scenario, Inputs)>, file_suffix: &str) -> Result<S
 
 fn save(scenario: &Scenario, folder: &Path, name: &str) -> Result<PathBuf, String> {
     let text = scenario.to_json();
-    rcsim_scenario::parse(&text, "the scenario", &rcsim_runner::vocabulary())
-        .map_err(|wrong| wrong.render(Colour::Plain).trim_end().to_owned())?;
+    crate::layout::validate(scenario)?;
     let path = folder.join(name.replace(|it: char| !it.is_ascii_alphanumeric(), "-") + ".json");
     let written = std::fs::create_dir_all(folder).and_then(|()| std::fs::write(&path, text));
     written.map(|()| path.clone()).map_err(|error| format!("{}: {error}", path.display()))

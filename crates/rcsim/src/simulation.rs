@@ -1,5 +1,6 @@
 //! A running simulation, with the invariant checkers.
 
+use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::fmt;
 
@@ -9,8 +10,10 @@ use rcsim_protocol::Reply;
 use rcsim_runner::{JudgedRun, SteeredRun};
 use rcsim_scenario::{Argument, Scenario, Span, State};
 
+use crate::connection_commands::needs_connection;
 use crate::invariants::Invariants;
 use crate::programs::OwnProgram;
+use crate::unseen_findings::{Seen, answer_for_findings};
 use crate::{Builder, Error, ForkError, failure, foreign_cases, rerun};
 
 /// A simulated cluster that test code controls step by step. A clone is a fork: both continue independently from the
@@ -29,7 +32,8 @@ use crate::{Builder, Error, ForkError, failure, foreign_cases, rerun};
 ///
 /// A method that names a node also takes the targets of scenarios, such as `master-of:{b}` or `replica-of:n1`.
 ///
-/// The invariants are checked all the time; violations of rcsim's own are in [`Simulation::findings`].
+/// The invariants are checked all the time; violations of rcsim's own are in [`Simulation::findings`]. If a
+/// test has asked neither for those nor for the verdict, a violation fails it when the simulation is dropped.
 ///
 /// If a test panics, for example by `assert!`, its simulation prints a report of the run, and saves a scenario with the
 /// same faults.
@@ -43,6 +47,7 @@ pub struct Simulation {
     pub(crate) invariants: Invariants,
     /// Whether a failed test prints a report.
     reports_panics: bool,
+    seen: Cell<Seen>,
     /// Whether an invariant that was not judged makes the run inconclusive.
     requires_judged: bool,
     /// The `--server` options of a command that repeats the run.
@@ -82,6 +87,7 @@ impl Simulation {
             own_programs: Vec::new(),
             invariants: Invariants::default(),
             reports_panics: true,
+            seen: Cell::new(Seen::Nothing),
             requires_judged: false,
             server_options,
         }
@@ -153,8 +159,10 @@ impl Simulation {
     /// within a second: the process is down or paused, or it defers the command. A word may be `id-of:n1`, `ip-of:n1`
     /// or `port-of:n1`.
     ///
+    /// Each call has a new connection, and its writes are not checked for loss.
+    ///
     /// # Errors
-    /// [`Error::UnknownNode`]
+    /// [`Error::UnknownNode`]. [`Error::NeedsConnection`] for a command such as MULTI or WAIT.
     ///
     /// # Panics
     /// If `words` is empty.
@@ -164,7 +172,11 @@ impl Simulation {
         words: impl IntoIterator<Item = W>,
     ) -> Result<Option<Reply>, Error> {
         let node = self.names[self.place(node)?.index()].clone();
-        let argv: Vec<Argument> = words.into_iter().map(|word| Argument::from_text(word.as_ref())).collect();
+        let words = Vec::from_iter(words.into_iter().map(|word| word.as_ref().to_owned()));
+        if let Some(command) = needs_connection(&words) {
+            return Err(Error::NeedsConnection { command });
+        }
+        let argv = Vec::from_iter(words.iter().map(|word| Argument::from_text(word)));
         assert!(!argv.is_empty(), "a command has at least a name");
         Ok(self.run.command(node, argv, &mut |run| self.invariants.assert(run)))
     }
@@ -217,6 +229,11 @@ impl Simulation {
 
     /// The violations of invariants so far, in order of time.
     pub fn findings(&self) -> &[Finding] {
+        self.seen.set(self.seen.get().max(Seen::Findings));
+        self.valid_findings()
+    }
+
+    pub(crate) fn valid_findings(&self) -> &[Finding] {
         let findings = self.run.findings();
         &findings[..count_valid_findings(findings, &self.run)]
     }
@@ -228,6 +245,7 @@ impl Simulation {
 
     /// The summary of the run so far, as [`run`](crate::run) returns it. The simulation can go on.
     pub fn summary(&self) -> Summary {
+        self.seen.set(Seen::Verdict);
         self.restrict(self.run.summary(), self.operations().len())
     }
 
@@ -257,7 +275,7 @@ impl Simulation {
         self.into_summary()
     }
 
-    /// Whether the simulation prints a report when it is dropped by a panic. It does, unless this says otherwise.
+    /// Whether the simulation prints a report when it is dropped by a panic, and answers for its violations. It does, unless this says otherwise.
     #[must_use]
     pub fn reporting_panics(mut self, reports_panics: bool) -> Simulation {
         self.reports_panics = reports_panics;
@@ -306,8 +324,12 @@ impl Drop for Simulation {
     fn drop(&mut self) {
         if self.reports_panics && std::thread::panicking() {
             failure::report_panic(self);
-        } else {
-            self.keep_spare_report();
+            return;
+        }
+        let seen = self.seen.get();
+        self.keep_spare_report();
+        if self.reports_panics {
+            answer_for_findings(self, seen);
         }
     }
 }

@@ -1,5 +1,7 @@
 //! Waits for states of the cluster, the same that the expectations of a scenario know.
 
+use rcsim_observe::{Place, WorldView};
+use rcsim_protocol::{Slot, SlotSet};
 use rcsim_scenario::{Span, State};
 
 use crate::{ClusterView, Failure, Simulation};
@@ -8,8 +10,8 @@ use crate::{ClusterView, Failure, Simulation};
 const STATE_INTERVAL: Span = Span::from_millis(10);
 
 impl Simulation {
-    /// Lets time pass until the cluster has recovered: every slot has a running master that serves it and reaches a majority
-    /// of the masters, and every running node says `cluster_state:ok`. Returns how long that took.
+    /// Lets time pass until the cluster has recovered: no slot is down, as the row `down` of a report counts it. Returns
+    /// how long that took.
     ///
     /// ```
     /// use rcsim::prelude::*;
@@ -22,17 +24,13 @@ impl Simulation {
     /// # Ok::<(), Box<dyn std::error::Error>>(())
     /// ```
     ///
-    /// A master that is cut off has not recovered, even before any node has noticed the fault.
+    /// The cluster has not recovered while an outage is still to come: while a [`stop`](Self::stop) waits for its process to
+    /// exit, and while a master serves although it is cut off from the majority.
     ///
     /// # Errors
     /// [`Failure`]: what is in the way, and the report of the run.
     pub fn recovers_within(&mut self, limit: impl Into<Span>) -> Result<Span, Failure> {
-        let has_recovered = |sim: &Simulation| {
-            sim.holds(State::SlotsCovered)?;
-            sim.holds(State::ClusterOk)?;
-            masters_reach_majority(ClusterView::of(&sim.look()))
-        };
-        self.wait_for(&has_recovered, limit.into(), "the cluster has not recovered")
+        self.wait_for(&Simulation::check_recovery, limit.into(), "the cluster has not recovered")
     }
 
     /// Lets time pass until the cluster is in a state, but no longer than `limit`. Returns how long that took, to 10 ms.
@@ -65,21 +63,36 @@ impl Simulation {
             self.run_for(rest.min(STATE_INTERVAL));
         }
     }
-}
 
-/// A master without a majority stops serving after the node timeout (ST-5), so its service until then is no recovery.
-fn masters_reach_majority(cluster: ClusterView<'_>) -> Result<(), String> {
-    // The view has no real servers, so it cannot tell who has a majority among them.
-    if cluster.world().has_real_members() {
-        return Ok(());
-    }
-    let masters: Vec<_> =
-        cluster.masters().filter(|node| node.is_running() && !node.slots().is_empty()).collect();
-    for master in &masters {
-        let reached = masters.iter().filter(|other| master.is_connected_to(**other)).count();
-        if reached <= masters.len() / 2 {
-            return Err(format!("{master} is cut off from the majority of the masters"));
+    /// The error says what is in the way.
+    fn check_recovery(&self) -> Result<(), String> {
+        let view = self.run.world().at(self.run.now_ns());
+        // The view has no real servers, so it cannot tell which slots they serve.
+        if view.has_real_members() {
+            return self.holds(State::SlotsCovered).and_then(|()| self.holds(State::ClusterOk));
+        }
+
+        let down = SlotSet::range(Slot::FIRST, Slot::LAST).without(&ClusterView::of(&view).served_slots());
+        for place in (0..view.place_count()).map(Place) {
+            let served = view.served_slots(place);
+            let matters = !served.is_empty() || !view.claimed_slots(place).is_disjoint(&down);
+            let name = || view.place_name(place);
+            // A master without a majority stops serving after the node timeout (ST-5).
+            if matters && view.is_in_minority(place) {
+                return Err(format!("{} is cut off from the majority of the masters", name()));
+            }
+            // With `cluster-allow-reads-when-down` it serves reads all the same.
+            if matters && view.node(place).is_some_and(|node| !node.state_ok()) {
+                return Err(format!("{} says cluster_state:fail", name()));
+            }
+        }
+        if !down.is_empty() {
+            return Err(format!("no master serves the slots {down}"));
+        }
+
+        match self.run.world().stopping_node() {
+            Some(place) => Err(format!("{} is still shutting down", view.place_name(place))),
+            None => Ok(()),
         }
     }
-    Ok(())
 }

@@ -20,26 +20,36 @@
 //! A failing case shrinks to few actions on a small cluster (`docs/reference/library.md`). It is saved, and while the variable
 //! `RCSIM_CASE` has its path, every strategy for a [`Case`] gives only that one.
 
+mod batches;
 mod case;
 pub(crate) mod case_tree;
 mod closing_words;
+mod comparison;
 mod coverage;
 mod fault_list;
+mod finished_run;
 mod property;
+mod property_error;
 mod random_action;
 pub(crate) mod recovery;
+mod regressions;
 mod timeline;
 mod topology;
+mod trial;
 mod workload;
 
 #[cfg(feature = "binaries")]
 pub use case::hold_with;
-pub use case::{Case, cases, everything, hold, nemesis, repeatable, small, with_faults};
+pub use case::{Case, Layout, cases, cases_of, everything, hold, nemesis, repeatable, small, with_faults};
+pub use comparison::{Comparison, Figures};
 pub use coverage::{Coverage, CoverageError, Covered};
-pub use property::{Property, PropertyError};
-pub use random_action::{Family, HostFault};
+pub use finished_run::FinishedRun;
+pub use property::Property;
+pub use property_error::PropertyError;
+pub use random_action::{Family, Handover, HostFault};
 pub use timeline::{
-    Timeline, deaths, election_races, failover_faults, faults_at_elections, host_timelines, swarms, timelines,
+    Timeline, deaths, election_races, failover_faults, faults_at_elections, host_timelines,
+    interrupted_reshards, isolated_masters, rolling_upgrades, swarms, timelines, zone_losses,
 };
 pub use topology::{Settings, Topology, settings, topologies};
 pub use workload::workloads;

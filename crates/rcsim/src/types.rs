@@ -32,6 +32,7 @@ pub use rcsim_observe::{
     StoredGroup, StoredStream, StoredValue, StreamEntry, Unchecked, Unreachable, Witness,
 };
 pub use rcsim_protocol::bus::MessageKind;
+pub use rcsim_protocol::election_hooks::{Candidate, Electorate, Random, ReplacedDecisions, VoteRequest};
 pub use rcsim_protocol::resp::{CommandDecoder, CommandLimits, ProtocolError};
 pub use rcsim_protocol::rule::RuleInfo;
 pub use rcsim_protocol::settings::{

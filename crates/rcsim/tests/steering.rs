@@ -356,7 +356,7 @@ fn an_assertion_that_fails_comes_with_a_report_and_a_scenario_that_repeats_the_f
     let failure = cluster.recovers_within(Duration::from_secs(5)).expect_err("both are dead");
     let text = format!("{failure:?}");
     assert!(
-        text.starts_with("the cluster has not recovered within 5s: 16384 slots are not served\n"),
+        text.starts_with("the cluster has not recovered within 5s: n2 says cluster_state:fail\n"),
         "{text}"
     );
     assert!(
@@ -534,6 +534,7 @@ fn cf_44_a_disabled_command_breaks_replicas_and_the_append_only_file() -> Result
     assert_eq!(cluster.command("n1", ["DBSIZE"])?, Some(Reply::Integer(1)));
     assert_eq!(cluster.command("n2", ["DBSIZE"])?, Some(Reply::Integer(2)), "the replica skipped DEL");
     assert_eq!(restart(&mut cluster)?, None, "the server does not start");
+    assert!(cluster.findings().iter().any(|finding| finding.id == "S28"));
     Ok(())
 }
 

@@ -25,7 +25,8 @@ const NOT_DRAWN: &[(&str, &str)] = &[
     ("it changes only the files that a program finds", "timeline.exec.persistent"),
     ("the client must see the whole run", "budget cluster.formed"),
     ("only Rust code can drive such a host; it shares its ledger with `exec`", "hosts"),
-    ("a cluster without a safeguard loses writes for no allowed cause", "cluster.without"),
+    ("a cluster without a safeguard loses writes for no allowed cause", "cluster.without hooks-of-test"),
+    ("it changes only which writes an expectation counts", "clients.wait-aof"),
     (
         "the oracle knows the nodes by their default names, slots and roles",
         "cluster.masters cluster.replicas cluster.names cluster.nodes",

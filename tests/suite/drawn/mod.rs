@@ -30,6 +30,7 @@ fn every_key_and_word_of_the_schema_is_drawn() {
     assert!(missing.remove("nemesis.faults=everything"), "it is tested in everything.rs");
     // A drawn origin would excuse failures.
     missing.retain(|key| !key.contains(".origin") && key != "drill.drill");
+    assert!(missing.remove("scenario.hooks-of-test"), "only a Rust test can run such a scenario");
     // An exercise does not affect the run.
     missing.retain(|key| !key.contains("exercise"));
     // Random sizes would mostly give loops of full syncs, and a redis.conf is a file. The command's tests have both.

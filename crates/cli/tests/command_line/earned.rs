@@ -133,15 +133,18 @@ fn the_report_of_an_imported_cluster_repeats_what_its_import_has_assumed() {
 
 #[test]
 fn compared_node_timeouts_get_the_same_random_faults() {
-    let random = json!({ "name": "x", "nemesis": { "faults": ["crash"] }, "until": "40s" }).to_string();
-    let shares_faults = |values: &str| {
+    let random = json!({ "name": "x", "nemesis": { "faults": { "crash": 1 } }, "until": "100s" }).to_string();
+    let crashes = |values: &str| {
         let ended =
-            rcsim_reading(&random, &["compare", "-", "--seeds", "1", "--format", "json", "--vary", values]);
-        assert!(!ended.stdout.is_empty(), "{}", ended.stderr);
-        ended.stdout.contains("nemesis.for-timeout=2s")
+            rcsim_reading(&random, &["compare", "-", "--seeds", "2", "--format", "json", "--vary", values]);
+        let result: Value = serde_json::from_str(&ended.stdout).expect(&ended.stderr);
+        [0, 1]
+            .map(|variant| result["variants"][variant]["faults"][0]["executions"].as_u64().expect("a count"))
     };
-    assert!(shares_faults("cluster-node-timeout=1s,2s"));
-    assert!(!shares_faults("appendonly=yes,no"));
+    let [short, long] = crashes("cluster-node-timeout=1s,5s");
+    assert_eq!(short, long);
+    // Alone, the short timeout gets shorter faults, and so more of them.
+    assert!(crashes("cluster-node-timeout=1s,1001ms")[0] > short);
 }
 
 #[test]

@@ -169,7 +169,7 @@ fn the_verdict_counts_the_writes_that_real_clients_have_lost() {
         }
         fixture.end().1
     };
-    let lossy = verdict_after("lossy", "cut n1 n4");
+    let lossy = verdict_after("lossy", "partition n1 guests");
     assert!(lossy.contains("of real clients, 1 acknowledged write was lost"), "{lossy}");
-    assert!(!verdict_after("sound", "cut n2 n5").contains("of real clients"));
+    assert!(!verdict_after("sound", "partition n5").contains("of real clients"));
 }

@@ -65,7 +65,7 @@ impl Cluster {
         // By the machine's date, BLPOP does not time out when a step lets virtual time pass.
         let mut gateway =
             open(&scenario, (Ipv4Addr::LOCALHOST, 0).into(), Pace::times(1).with_machine_date())?;
-        let host = gateway.simulation_mut().add_external_client("suite");
+        let host = gateway.simulation_mut().world_mut().add_external_client("suite", None);
         let mut cluster = Cluster { gateway, host, connections: BTreeMap::new(), handshake };
         cluster.order("until cluster-ok")?;
         cluster.order("until replicas-attached")?;

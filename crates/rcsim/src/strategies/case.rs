@@ -6,15 +6,19 @@ use proptest::prelude::*;
 use rcsim_observe::{Summary, Verdict};
 use rcsim_protocol::Version;
 use rcsim_runner::Options;
-use rcsim_scenario::{ClientSpec, RunEnd, Scenario, Span, setting_value};
+use rcsim_scenario::{ClientSpec, RunEnd, Scenario, Span};
 
 use super::case_tree::CaseStrategy;
 use super::closing_words::note_held;
 use super::random_action::ShrinkingChoices;
-use super::{Family, Settings, Timeline, Topology, settings, swarms, timelines, topologies, workloads};
-use crate::Failure;
+use super::trial::lacks_only_a_subject;
+use super::{
+    Family, Settings, Timeline, Topology, isolated_masters, settings, swarms, timelines, topologies,
+    workloads,
+};
 use crate::failure::UsedServers;
 use crate::rerun::{keep_spare_report, note_held_run};
+use crate::{Builder, Failure, layout};
 
 /// More random numbers than any scenario of [`everything`] needs.
 const CHOICES: usize = 512;
@@ -54,10 +58,18 @@ impl fmt::Debug for Case {
 /// [`Failure`], which a property returns with `?`. Its text is the report of the run: the findings with their causes,
 /// the verdict, and the command that repeats the run. The scenario file is in `target/rcsim/` and named after the
 /// test. After shrinking, it contains the smallest failing case.
+///
+/// # Panics
+/// If the case is not a valid scenario.
 pub fn hold(case: &Case) -> Result<Summary, Failure> {
     let scenario = case.scenario_to_hold();
-    let summary = rcsim_runner::run(&scenario, &Options::seeded(case.seed));
-    if summary.verdict != Verdict::Passed {
+    if let Err(errors) = layout::validate(&scenario) {
+        panic!("the case is not valid:\n{errors}");
+    }
+    let summary = rcsim_runner::run(&scenario, &Options { operations: true, ..Options::seeded(case.seed) });
+    let has_passed =
+        summary.verdict == Verdict::Passed || scenario.generated && lacks_only_a_subject(&summary);
+    if !has_passed {
         return Err(Failure::new(None, summary, &scenario, UsedServers::default()));
     }
     keep_spare_report(&|text| Failure::new(Some(text), summary.clone(), &scenario, UsedServers::default()));
@@ -82,7 +94,8 @@ pub fn hold_with(
         let servers = UsedServers { report: run.binaries.clone(), options: servers.to_options() };
         Failure::new(assertion, run.summary.clone(), &scenario, servers)
     };
-    if run.summary.verdict != Verdict::Passed {
+    let is_among_many = scenario.generated && lacks_only_a_subject(&run.summary);
+    if run.summary.verdict != Verdict::Passed && !is_among_many {
         return Err(failure(None).into());
     }
     keep_spare_report(&|text| failure(Some(text)));
@@ -100,16 +113,50 @@ pub fn cases(
     // Not shrunk, because a smaller seed is not simpler.
     let seed = any::<u64>().no_shrink();
     let parts = (topology, settings, clients, timeline.no_shrink(), seed);
-    CaseStrategy::new(parts.prop_map(|(topology, mut settings, clients, timeline, seed)| {
-        settings.iter_mut().for_each(|(name, value)| *value = setting_value(name, value));
+    CaseStrategy::new(parts.prop_map(|(topology, settings, clients, timeline, seed)| {
         let mut scenario = Scenario::named("a generated case");
         scenario.cluster.masters = topology.masters;
         scenario.cluster.replicas = topology.replicas;
-        scenario.cluster.settings = settings;
+        for (name, value) in &settings {
+            layout::set_setting(&mut scenario, name, value);
+        }
         scenario.clients = clients;
         scenario.until = Span::ZERO;
         scenario.generated = true;
         scenario.seed = Some(seed);
+        timeline.declare_hosts(&mut scenario);
+        (Case { scenario, seed }, Some(timeline))
+    }))
+}
+
+/// Your own cluster with its clients, for [`cases_of`]: a [`Builder`] or a [`Scenario`].
+pub trait Layout {
+    /// The scenario to which faults are added.
+    fn into_base(self) -> Scenario;
+}
+
+impl Layout for Scenario {
+    fn into_base(self) -> Scenario {
+        self
+    }
+}
+
+impl Layout for Builder {
+    fn into_base(self) -> Scenario {
+        let scenario = self.into_scenario().unwrap_or_else(|error| panic!("{error}"));
+        // The faults decide how long the clients run.
+        Scenario { until: Span::ZERO, ..scenario }
+    }
+}
+
+/// Your own cluster under generated faults. As in a scenario file, a case that leaves it down does not pass.
+///
+/// # Panics
+/// If the builder has an error.
+pub fn cases_of(layout: impl Layout, faults: impl Strategy<Value = Timeline>) -> impl Strategy<Value = Case> {
+    let base = layout.into_base();
+    CaseStrategy::new((faults.no_shrink(), any::<u64>().no_shrink()).prop_map(move |(timeline, seed)| {
+        let mut scenario = Scenario { seed: Some(seed), ..base.clone() };
         timeline.declare_hosts(&mut scenario);
         (Case { scenario, seed }, Some(timeline))
     }))
@@ -135,7 +182,8 @@ pub fn repeatable(cases: impl Strategy<Value = Case>) -> impl Strategy<Value = C
 /// Small, mild cases: three masters with a replica each, at most one client, at most two faults of one node each.
 pub fn small() -> impl Strategy<Value = Case> {
     let families = [Family::Crash, Family::Pause, Family::Isolate, Family::Slow];
-    cases(topologies(3..=3, 1..=1), settings(), workloads(0..=1), timelines(&families, 1..=2))
+    let faults = prop_oneof![5 => timelines(&families, 1..=2), 1 => isolated_masters(1..=1)];
+    cases(topologies(3..=3, 1..=1), settings(), workloads(0..=1), faults)
 }
 
 /// Every kind of fault, up to ten actions, on three to five masters with one or two replicas each and up to three

@@ -62,6 +62,9 @@ impl Drop for ClosingWords {
         }
         let coverage = HELD.try_with(RefCell::take).unwrap_or_default();
         if coverage.cases() > 0 && !*self.has_failed.get_mut() && !std::thread::panicking() {
+            if let Some(lack) = coverage.why_untested() {
+                panic!("{lack}");
+            }
             announce(&coverage);
         }
     }

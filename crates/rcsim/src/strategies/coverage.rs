@@ -1,10 +1,10 @@
 //! What the cases of a test have covered.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use rcsim_observe::reason::{BindCause, PromotionCause, VoteDenied};
-use rcsim_observe::{Event, Record, Summary};
+use rcsim_observe::{Event, FaultLedger, Record, Summary, Verdict};
 use rcsim_protocol::phrases::counted;
 
 /// Something that can happen in a case, and that a test may depend on.
@@ -28,6 +28,15 @@ pub struct Coverage {
     counts: BTreeMap<Covered, usize>,
     /// The cases that ended with slots down or had a crash, and passed because they are generated.
     harmed_cases: usize,
+    /// Whether a case has had a fault, and whether one has had an effect.
+    has_faults: bool,
+    has_effective_faults: bool,
+    /// The number of cases with a violation that a known weakness excuses, by invariant and weakness.
+    excused: BTreeMap<(String, &'static str), usize>,
+    /// The texts of the expectations that had nothing to check in some case, each with the reason.
+    empty_expectations: BTreeMap<String, String>,
+    /// The texts of the expectations that were met in some case.
+    met_expectations: BTreeSet<String>,
 }
 
 /// The cases of a test had none of what it needs, so its pass would prove nothing.
@@ -35,18 +44,61 @@ pub struct Coverage {
 #[error("not judged: the test needs {}, but no case had one; {coverage}", .missing.words())]
 pub struct CoverageError {
     missing: Covered,
-    coverage: Coverage,
+    coverage: Box<Coverage>,
 }
 
 impl Coverage {
     /// Counts a case by the summary of its run, which must have its events, as that of [`hold`](super::hold) does.
     pub fn add(&mut self, summary: &Summary) {
-        self.cases += 1;
+        self.join(Coverage::of(summary));
+    }
+
+    /// The coverage of one case.
+    pub(super) fn of(summary: &Summary) -> Coverage {
         let has_crash = summary.findings.iter().any(|finding| finding.facts.crash.is_some());
-        self.harmed_cases += usize::from(has_crash || summary.impact.is_still_without_writes());
-        for what in Covered::ALL {
-            *self.counts.entry(what).or_default() += usize::from(what.is_in(summary));
+        let excused = summary.findings.iter().filter_map(|it| Some(((it.id.clone(), it.known_as?), 1)));
+        let mut coverage = Coverage {
+            cases: 1,
+            counts: Covered::ALL.map(|what| (what, usize::from(what.is_in(summary)))).into(),
+            harmed_cases: usize::from(has_crash || summary.impact.is_still_without_writes()),
+            has_faults: !summary.faults.is_empty(),
+            has_effective_faults: summary.faults.iter().any(FaultLedger::fired),
+            excused: excused.collect(),
+            ..Coverage::default()
+        };
+        for result in &summary.expectations {
+            if result.held().is_some() {
+                coverage.met_expectations.insert(result.text.clone());
+            } else if summary.verdict != Verdict::Passed {
+                coverage.empty_expectations.insert(result.text.clone(), result.seen.clone());
+            }
         }
+        coverage
+    }
+
+    pub(super) fn join(&mut self, other: Coverage) {
+        self.cases += other.cases;
+        self.harmed_cases += other.harmed_cases;
+        self.has_faults |= other.has_faults;
+        self.has_effective_faults |= other.has_effective_faults;
+        for (what, count) in other.counts {
+            *self.counts.entry(what).or_default() += count;
+        }
+        for (violation, count) in other.excused {
+            *self.excused.entry(violation).or_default() += count;
+        }
+        self.empty_expectations.extend(other.empty_expectations);
+        self.met_expectations.extend(other.met_expectations);
+    }
+
+    /// Why all cases together have tested nothing; `None` if they have. A single case may lack what they need.
+    pub(super) fn why_untested(&self) -> Option<String> {
+        if self.has_faults && !self.has_effective_faults {
+            return Some("not judged: no fault of any case has had an effect".to_owned());
+        }
+        let (text, why) =
+            self.empty_expectations.iter().find(|(text, _)| !self.met_expectations.contains(*text))?;
+        Some(format!("not judged: no case has tested that {text}: {why}"))
     }
 
     /// The number of cases.
@@ -65,7 +117,7 @@ impl Coverage {
     /// [`CoverageError`]
     pub fn require(&self, what: Covered) -> Result<(), CoverageError> {
         if self.count(what) == 0 {
-            return Err(CoverageError { missing: what, coverage: self.clone() });
+            return Err(CoverageError { missing: what, coverage: Box::new(self.clone()) });
         }
         Ok(())
     }
@@ -75,10 +127,16 @@ impl fmt::Display for Coverage {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let counts = Covered::ALL.map(|what| format!("{} in {}", what.words(), self.count(what)));
         write!(formatter, "of {}, there was {}", counted(self.cases, "case"), counts.join(", "))?;
-        match self.harmed_cases {
-            0 => Ok(()),
-            count => write!(formatter, "; {} ended in an outage or had a crash", counted(count, "case")),
+        if self.harmed_cases > 0 {
+            write!(formatter, "; {} ended in an outage or had a crash", counted(self.harmed_cases, "case"))?;
         }
+        let excused = self.excused.iter().map(|((invariant, weakness), count)| {
+            format!("{invariant} by W-{weakness} in {}", counted(*count, "case"))
+        });
+        if !self.excused.is_empty() {
+            write!(formatter, "; excused violations: {}", Vec::from_iter(excused).join(", "))?;
+        }
+        Ok(())
     }
 }
 

@@ -36,9 +36,8 @@ impl FaultList {
         });
         let lengths = faults.iter().map(|fault| fault.end_ms() - fault.start_ms());
         let over_ms = timed().map(Fault::end_ms).chain(lengths).fold(flowing_ms, u64::max);
-        // An election can come as late as the end of the fault that causes it.
-        let at_elections = faults.iter().filter(|fault| fault.waits_for_election());
-        let late_ms = at_elections.map(|fault| fault.end_ms() - fault.start_ms()).max().unwrap_or(0);
+        let following = faults.iter().filter(|fault| fault.follows_another_fault());
+        let late_ms = following.map(|fault| fault.end_ms() - fault.start_ms()).max().unwrap_or(0);
         FaultList { faults, fewest, until_ms: over_ms + late_ms + QUIET_MS }
     }
 
@@ -65,6 +64,7 @@ impl FaultList {
             scenario.until = Span::from_millis(self.until_ms);
             scenario = until_judged(scenario);
         }
+        let scenario = self.faults.iter().fold(scenario, |scenario, fault| fault.add_rollout(scenario));
         Case { scenario, seed }
     }
 

@@ -1,23 +1,29 @@
-//! A property test in one expression: its cases, its checks, and what its cases must cover.
+//! A property test in one expression: its cases, its claims, and what its cases must cover.
 
 use std::fmt;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use proptest::prelude::*;
 use proptest::strategy::ValueTree;
-use proptest::test_runner::{Config, RngSeed, TestRunner};
-use rcsim_observe::{Summary, Verdict};
-use rcsim_protocol::Rule;
-use rcsim_runner::Options;
-use rcsim_scenario::{Count, LostWrites};
+use proptest::test_runner::{Config, RngSeed, TestRunner, contextualize_config};
+use rcsim_protocol::{ElectionHooks, Rule};
+use rcsim_runner::KnownWeaknesses;
+use rcsim_scenario::{Count, Expectation, LostWrites, OutageLimits, Span, SpanBounds};
 
+use super::batches::{Batches, run_in_order};
 use super::case_tree::has_saved_case;
 use super::closing_words::announce;
-use super::{Case, Coverage, Covered, repeatable};
-use crate::failure::UsedServers;
-use crate::invariants::{Invariants, Violation};
-use crate::{ClusterView, Failure};
+use super::regressions::{PACKAGE_VARIABLE, Regressions};
+use super::trial::{Claims, Trial};
+use super::{Case, Comparison, Coverage, Covered, Figures, FinishedRun, PropertyError, repeatable};
+use crate::rerun::{self, Inputs};
+use crate::{ClusterView, layout};
 
-/// A property test. Each case is judged by rcsim's invariants, by its scenario's expectations, and by your own invariants.
+/// The default for `PROPTEST_MAX_SHRINK_ITERS`. Proptest's own follows the number of cases, and is too low for a few.
+const MOST_SHRINKING_RUNS: u32 = 10_000;
+
+/// A property test. Each case is judged by rcsim's invariants, by its scenario's expectations, and by your own invariants
+/// and checks.
 ///
 /// ```
 /// use rcsim::prelude::*;
@@ -40,49 +46,45 @@ pub struct Property {
     strategy: BoxedStrategy<Case>,
     cases: u32,
     seed: u64,
-    invariants: Invariants,
+    jobs: Option<usize>,
+    claims: Claims,
     needs: Vec<Covered>,
-}
-
-/// A property has failed, or its cases could not show that it holds.
-pub struct PropertyError(Problem);
-
-enum Problem {
-    Failed { case: Box<Case>, failure: Box<Failure> },
-    NotJudged(String),
-}
-
-/// The run of one case.
-struct CaseRun {
-    case: Case,
-    summary: Summary,
-    violation: Option<Violation>,
+    /// The names of its claims, which tell it from the other properties of its test.
+    labels: Vec<String>,
 }
 
 impl Property {
-    /// A test of these cases, such as those of [`cases`](super::cases).
+    /// A test of these cases, such as those of [`cases_of`](super::cases_of).
     pub fn new(cases: impl Strategy<Value = Case> + 'static) -> Property {
         Property {
             strategy: cases.boxed(),
             cases: 256,
             seed: 1,
-            invariants: Invariants::default(),
+            jobs: None,
+            claims: Claims::default(),
             needs: Vec::new(),
+            labels: Vec::new(),
         }
     }
 
-    /// The number of cases; by default 256.
+    /// The number of cases; by default 256. The variable `PROPTEST_CASES` overrides it.
     pub fn cases(self, cases: u32) -> Property {
         Property { cases, ..self }
     }
 
-    /// The seed from which the cases are generated; by default 1, so each run of the test has the same cases.
+    /// The seed from which the cases are generated; by default 1, so each run of the test has the same cases. The variable
+    /// `PROPTEST_RNG_SEED` overrides it.
     pub fn seed(self, seed: u64) -> Property {
         Property { seed, ..self }
     }
 
-    /// Adds an invariant, which is checked at the start of each case and after every step. It returns its message as an
-    /// error, for example with [`ensure!`](crate::ensure); a panic would end the test without shrinking.
+    /// How many cases run at once; by default one on each core. The result does not depend on it.
+    pub fn jobs(self, jobs: usize) -> Property {
+        Property { jobs: Some(jobs), ..self }
+    }
+
+    /// Adds an invariant, which is checked at the start of each case and after every step. It fails by returning an error,
+    /// for example with [`ensure!`](crate::ensure), or by a panic.
     ///
     /// The closure may keep state in variables that it has moved in. Each case gets a fresh copy of them.
     pub fn invariant(
@@ -90,24 +92,44 @@ impl Property {
         name: &str,
         check: impl FnMut(ClusterView<'_>) -> Result<(), String> + Clone + Send + 'static,
     ) -> Property {
-        self.invariants.add(name, check);
-        self
+        self.claims.invariants.add(name, check);
+        self.labelled(name)
     }
 
-    /// Expects that no write is lost for which WAIT returned at least `replicas`. A case without such a write fails as
-    /// inconclusive. The expectation is part of the saved scenario, so `rcsim run` fails on it too.
-    ///
-    /// # Panics
-    /// If `replicas` is 0.
+    /// Adds a check of each finished run. It fails like an [`invariant`](Self::invariant).
+    pub fn check(
+        mut self,
+        name: &str,
+        check: impl Fn(FinishedRun<'_>) -> Result<(), String> + Send + Sync + 'static,
+    ) -> Property {
+        self.claims.checks.push((name.to_owned(), Arc::new(check)));
+        self.labelled(name)
+    }
+
+    /// Expects that no outage lasts longer than this, as the row `down` of a report measures it.
+    pub fn recovers_within(self, limit: impl Into<Span>) -> Property {
+        let limits = OutageLimits(SpanBounds { at_least: None, at_most: Some(limit.into()) });
+        self.expecting("recovers", Expectation::LongestOutage { limits, writes: false })
+    }
+
+    /// Expects that no write is lost for which WAIT returned at least `replicas`. With 0, every acknowledged write counts.
+    /// A case in which WAIT never returned that many fails as inconclusive.
     pub fn keeps_confirmed_writes(self, replicas: u32) -> Property {
-        assert!(replicas > 0, "WAIT confirms a write only if it returns at least 1");
-        let wanted = LostWrites { count: Count::NONE, because: None, confirmed_by: Some(replicas) };
-        self.changing(move |case| {
-            // A saved case has it already.
-            if !case.scenario.expect.contains(&wanted.into()) {
-                case.scenario.expect.push(wanted.into());
-            }
-        })
+        let confirmed_by = (replicas > 0).then_some(replicas);
+        self.expecting("keeps writes", LostWrites { confirmed_by, ..LostWrites::NONE }.into())
+    }
+
+    /// Expects that no write is lost which at least this many nodes had fsynced when WAITAOF returned, the master included.
+    /// A case without such a write fails as inconclusive.
+    pub fn keeps_fsynced_writes(self, nodes: u32) -> Property {
+        let fsynced_by = (nodes > 0).then_some(nodes);
+        self.expecting("keeps fsynced writes", LostWrites { fsynced_by, ..LostWrites::NONE }.into())
+    }
+
+    /// Expects that no case loses more than this number of acknowledged writes.
+    pub fn loses_at_most(self, writes: u64) -> Property {
+        let count = Count { at_most: Some(writes), ..Count::NONE };
+        self.expecting("loses at most", LostWrites { count, ..LostWrites::NONE }.into())
     }
 
     /// Makes the test fail unless this happens in at least one case.
@@ -116,38 +138,119 @@ impl Property {
         self
     }
 
-    /// Switches off a safeguard of the protocol in all nodes, to see that the property can fail.
-    pub fn without(self, rule: Rule) -> Property {
-        self.changing(move |case| case.scenario.cluster.without.insert(rule))
+    /// Makes a violation of rcsim's invariants fail its case even if a known weakness of real servers explains it.
+    pub fn refusing_known_weaknesses(mut self) -> Property {
+        self.claims.known_weaknesses = KnownWeaknesses::Fail;
+        self
     }
 
-    /// Runs the cases, and prints what they have covered. If the variable `RCSIM_CASE` has the path of a saved case, only
-    /// that one runs.
+    /// Switches off a safeguard of the protocol in all nodes, to see that the property can fail.
+    pub fn without(self, rule: Rule) -> Property {
+        self.labelled(&format!("without {}", rule.name()))
+            .changing(move |case| case.scenario.cluster.without.insert(rule))
+    }
+
+    /// Gives all nodes your variant of the election.
+    pub fn election(self, hooks: ElectionHooks) -> Property {
+        self.labelled("own election").changing(move |case| layout::set_hooks(&mut case.scenario, &hooks))
+    }
+
+    /// Runs the cases, and prints what they have covered.
+    ///
+    /// The smallest failing case is saved in the folder `rcsim-regressions` of your package, and runs first from then on. If
+    /// the variable `RCSIM_CASE` has the path of a case, only that one runs.
     ///
     /// # Errors
     /// The report of the smallest failing case, or what the cases have not covered.
     pub fn run(&self) -> Result<(), PropertyError> {
-        let strategy = repeatable(self.strategy.clone());
-        let config = Config { rng_seed: RngSeed::Fixed(self.seed), ..Config::default() };
-        let mut runner = TestRunner::new(config);
+        let is_persisted = self.config().failure_persistence.is_some() && !has_saved_case();
+        let regressions = if is_persisted { Regressions::of_next_property(&self.labels) } else { None };
         let mut coverage = Coverage::default();
-        let cases = if has_saved_case() { 1 } else { self.cases };
-        for _ in 0..cases {
-            let mut tree = strategy.new_tree(&mut runner).map_err(not_judged)?;
-            let trial = self.try_case(tree.current());
-            if trial.has_failed() {
-                return Err(self.shrink(trial, &mut tree).into_error());
-            }
-            coverage.add(&trial.summary);
+        if let Some(regressions) = &regressions {
+            self.replay(regressions)?;
         }
-        if cases == 0 {
-            return Err(not_judged("not judged: the test has 0 cases"));
-        }
-        if !has_saved_case() {
-            self.needs.iter().try_for_each(|what| coverage.require(*what)).map_err(not_judged)?;
+
+        if let Err(error) = self.search(&mut coverage) {
+            let Some((regressions, case)) = regressions.zip(error.case()) else { return Err(error) };
+            let line = match regressions.save(case) {
+                Ok(path) => format!("saved as {}, which runs first from now on; commit it", path.display()),
+                Err(why) => format!("the case could not be saved for later runs: {why}"),
+            };
+            return Err(error.with_line(line));
         }
         announce(&coverage);
         Ok(())
+    }
+
+    /// Runs a twin: a property that has to fail, to show that its test can. It saves no case for later runs, and returns the
+    /// report of the smallest failing one.
+    ///
+    /// # Errors
+    /// No case has failed, or one was invalid or inconclusive.
+    pub fn must_fail(&self) -> Result<PropertyError, PropertyError> {
+        let mut coverage = Coverage::default();
+        match self.search(&mut coverage) {
+            Ok(()) => Err(PropertyError::not_judged(format!(
+                "the property had to fail, but has passed: {coverage}"
+            ))),
+            Err(error) if error.is_refuted => Ok(error),
+            Err(error) => {
+                Err(error.with_line("the property had to fail, but this does not refute it".to_owned()))
+            }
+        }
+    }
+
+    /// Runs each case with the stock election and with yours. A failing case is counted, and does not end the comparison.
+    ///
+    /// # Errors
+    /// A case is invalid or has panicked, or the stock runs lack what the property [`needs`](Self::needs).
+    pub fn compare(&self, hooks: &ElectionHooks) -> Result<Comparison, PropertyError> {
+        let claims = Mutex::new(Claims { keeps_all_events: true, ..self.claims.clone() });
+        let measure = |case: &Case| match copy_of(&claims).try_case(case) {
+            Trial::Passed(summary) => Ok((Figures::of_case(&summary, false), Coverage::of(&summary))),
+            Trial::Failed { summary, .. } => Ok((Figures::of_case(&summary, true), Coverage::of(&summary))),
+            other => Err((Box::new(case.clone()), other)),
+        };
+
+        let mut comparison = Comparison::default();
+        let mut coverage = Coverage::default();
+        for batch in self.batches(&self.strategy) {
+            let pairs = batch.map_err(PropertyError::not_judged)?.cases.into_iter().flat_map(|case| {
+                let mut pair = [case.clone(), case];
+                pair[0].scenario.election_hooks = None;
+                pair[0].scenario.hooks_of_test = None;
+                layout::set_hooks(&mut pair[1].scenario, hooks);
+                pair
+            });
+            for (index, result) in
+                run_in_order(&Vec::from_iter(pairs), self.job_count(), &measure).into_iter().enumerate()
+            {
+                let (figures, covered) = result.map_err(|(case, trial)| self.error(*case, trial))?;
+                if index % 2 == 0 {
+                    comparison.stock.add(figures);
+                    coverage.join(covered);
+                } else {
+                    comparison.variant.add(figures);
+                }
+            }
+        }
+        self.require(&coverage)?;
+        Ok(comparison)
+    }
+
+    fn labelled(mut self, label: &str) -> Property {
+        self.labels.push(label.to_owned());
+        self
+    }
+
+    /// The expectation is part of the saved scenario, so `rcsim run` fails on it too.
+    fn expecting(self, label: &str, expectation: Expectation) -> Property {
+        self.labelled(label).changing(move |case| {
+            // A saved case has it already.
+            if !case.scenario.expect.contains(&expectation) {
+                case.scenario.expect.push(expectation.clone());
+            }
+        })
     }
 
     fn changing(self, change: impl Fn(&mut Case) + 'static) -> Property {
@@ -158,57 +261,110 @@ impl Property {
         Property { strategy: strategy.boxed(), ..self }
     }
 
-    fn try_case(&self, case: Case) -> CaseRun {
-        let scenario = case.scenario_to_hold();
-        let options = Options::seeded(case.seed);
-        let mut invariants = self.invariants.clone();
-        let mut violation = None;
-        let summary = rcsim_runner::run_watched(&scenario, &options, &mut |world| {
-            violation = violation.take().or_else(|| invariants.first_violation(world));
-            violation.is_none()
-        });
-        CaseRun { case, summary, violation }
+    /// Its settings, overridden by proptest's variables as in `proptest!`.
+    fn config(&self) -> Config {
+        contextualize_config(Config {
+            cases: self.cases,
+            rng_seed: RngSeed::Fixed(self.seed),
+            max_shrink_iters: MOST_SHRINKING_RUNS,
+            ..Config::default()
+        })
     }
 
-    fn shrink(&self, mut smallest: CaseRun, tree: &mut dyn ValueTree<Value = Case>) -> CaseRun {
-        let mut has_candidate = tree.simplify();
-        while has_candidate {
-            let trial = self.try_case(tree.current());
-            has_candidate = if trial.fails_like(&smallest) {
+    fn job_count(&self) -> usize {
+        self.jobs.unwrap_or_else(|| std::thread::available_parallelism().map_or(1, usize::from)).max(1)
+    }
+
+    fn batches<'a>(&self, strategy: &'a BoxedStrategy<Case>) -> Batches<'a> {
+        let config = self.config();
+        let remaining = if has_saved_case() { 1 } else { config.cases as usize };
+        Batches { strategy, runner: TestRunner::new(config), remaining, jobs: self.job_count() }
+    }
+
+    /// Runs the cases that have failed earlier.
+    fn replay(&self, regressions: &Regressions) -> Result<(), PropertyError> {
+        for (path, case) in regressions.read(&self.strategy).map_err(PropertyError::not_judged)? {
+            let trial = self.claims.clone().try_case(&case);
+            if !matches!(trial, Trial::Passed(_)) {
+                let error = rerun::with_variable_in_command(PACKAGE_VARIABLE, || self.error(case, trial));
+                let line =
+                    format!("this is the saved case {}; delete it if it no longer applies", path.display());
+                return Err(error.with_line(line));
+            }
+        }
+        Ok(())
+    }
+
+    /// Runs the generated cases until one fails.
+    fn search(&self, coverage: &mut Coverage) -> Result<(), PropertyError> {
+        let strategy = repeatable(self.strategy.clone()).boxed();
+        let claims = Mutex::new(self.claims.clone());
+        let judge = |case: &Case| match copy_of(&claims).try_case(case) {
+            Trial::Passed(summary) => Ok(Coverage::of(&summary)),
+            other => Err(other),
+        };
+
+        for batch in self.batches(&strategy) {
+            let batch = batch.map_err(PropertyError::not_judged)?;
+            for (result, mut runner) in
+                run_in_order(&batch.cases, self.job_count(), &judge).into_iter().zip(batch.runners)
+            {
+                match result {
+                    Ok(covered) => coverage.join(covered),
+                    Err(trial) => {
+                        let mut tree = strategy.new_tree(&mut runner).map_err(PropertyError::not_judged)?;
+                        return Err(self.shrink(trial, &mut tree));
+                    }
+                }
+            }
+        }
+        self.require(coverage)
+    }
+
+    fn require(&self, coverage: &Coverage) -> Result<(), PropertyError> {
+        if coverage.cases() == 0 {
+            return Err(PropertyError::not_judged("not judged: the test has 0 cases"));
+        }
+        if let Some(lack) = coverage.why_untested() {
+            return Err(PropertyError::not_judged(lack));
+        }
+        if has_saved_case() {
+            return Ok(());
+        }
+        self.needs.iter().try_for_each(|what| coverage.require(*what)).map_err(PropertyError::not_judged)
+    }
+
+    fn shrink(&self, mut smallest: Trial, tree: &mut dyn ValueTree<Value = Case>) -> PropertyError {
+        let mut case = tree.current();
+        let runs = if matches!(smallest, Trial::Invalid(_)) { 0 } else { self.config().max_shrink_iters() };
+        let mut has_failed = true;
+        for _ in 0..runs {
+            if !(if has_failed { tree.simplify() } else { tree.complicate() }) {
+                break;
+            }
+            let candidate = tree.current();
+            let trial = self.claims.clone().try_case(&candidate);
+            has_failed = trial.fails_like(&smallest);
+            if has_failed {
                 smallest = trial;
-                tree.simplify()
-            } else {
-                tree.complicate()
-            };
+                case = candidate;
+            }
         }
-        smallest
+        // `RCSIM_CASE` would give this case to every property of the test. The seed alone repeats the right one.
+        if !has_saved_case() {
+            rerun::note_inputs(Inputs::Seeded);
+        }
+        self.error(case, smallest)
+    }
+
+    fn error(&self, case: Case, trial: Trial) -> PropertyError {
+        PropertyError::of_trial(case, trial, self.claims.known_weaknesses)
     }
 }
 
-impl CaseRun {
-    fn has_failed(&self) -> bool {
-        self.violation.is_some() || self.summary.verdict != Verdict::Passed
-    }
-
-    /// A smaller case that fails another check would hide the failure that was found.
-    fn fails_like(&self, other: &CaseRun) -> bool {
-        match (&self.violation, &other.violation) {
-            (Some(mine), Some(theirs)) => mine.invariant == theirs.invariant,
-            (None, None) => self.summary.verdict == other.summary.verdict,
-            _ => false,
-        }
-    }
-
-    fn into_error(self) -> PropertyError {
-        let CaseRun { case, summary, violation } = self;
-        let message = violation.map(|violation| violation.message);
-        let failure = Failure::new(message, summary, &case.scenario_to_hold(), UsedServers::default());
-        PropertyError(Problem::Failed { case: Box::new(case), failure: Box::new(failure) })
-    }
-}
-
-fn not_judged(why: impl fmt::Display) -> PropertyError {
-    PropertyError(Problem::NotJudged(why.to_string()))
+/// An invariant need not be `Sync`, so the threads take turns to copy it.
+fn copy_of(claims: &Mutex<Claims>) -> Claims {
+    claims.lock().unwrap_or_else(PoisonError::into_inner).clone()
 }
 
 impl fmt::Debug for Property {
@@ -217,39 +373,3 @@ impl fmt::Debug for Property {
         property.field("cases", &self.cases).field("seed", &self.seed).finish_non_exhaustive()
     }
 }
-
-impl PropertyError {
-    /// The smallest failing case; `None` if no case has failed.
-    pub fn case(&self) -> Option<&Case> {
-        match &self.0 {
-            Problem::Failed { case, .. } => Some(case),
-            Problem::NotJudged(_) => None,
-        }
-    }
-
-    /// The report and the summary of that case.
-    pub fn failure(&self) -> Option<&Failure> {
-        match &self.0 {
-            Problem::Failed { failure, .. } => Some(failure),
-            Problem::NotJudged(_) => None,
-        }
-    }
-}
-
-impl fmt::Display for PropertyError {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match &self.0 {
-            Problem::Failed { failure, .. } => fmt::Display::fmt(failure, formatter),
-            Problem::NotJudged(why) => formatter.write_str(why),
-        }
-    }
-}
-
-/// The same text as [`Display`](fmt::Display), because a test that returns an error shows it with `Debug`.
-impl fmt::Debug for PropertyError {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Display::fmt(self, formatter)
-    }
-}
-
-impl std::error::Error for PropertyError {}

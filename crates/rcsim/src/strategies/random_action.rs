@@ -3,10 +3,12 @@
 mod applications;
 mod course;
 mod elections;
+mod procedures;
 mod timing;
 
 use proptest::prelude::*;
 use proptest::sample::Index;
+use rcsim_protocol::Version;
 use rcsim_protocol::key_hash::mix;
 use rcsim_runner::{Choices, FaultGenerator};
 use rcsim_scenario::{Action, Argument, CommandLine, FaultTimes, NemesisFault, Scenario, Span, Target};
@@ -16,6 +18,8 @@ pub(super) use applications::adapt_to_applications;
 use course::Course;
 use elections::Step;
 pub(super) use elections::{Scene, play_scenes};
+pub use procedures::Handover;
+pub(super) use procedures::Procedure;
 pub(super) use timing::fit_to_cluster;
 
 /// A kind of action: a fault that ends by itself, or an operation of an administrator.
@@ -25,7 +29,7 @@ pub enum Family {
     Crash,
     /// SIGSTOP, then SIGCONT.
     Pause,
-    /// All packets from and to one node are dropped.
+    /// One node is cut off from all others. In half of the cases a client still reaches it.
     Isolate,
     /// Every turn of an event loop takes longer.
     Slow,
@@ -120,6 +124,11 @@ pub(super) enum Kind {
     Of(Family),
     Reset,
     Step(Step),
+    Zone,
+    Upgrade(Version, Handover),
+    Reshard,
+    /// A node is cut off from all others, but the clients reach both sides.
+    IsolateWithClients,
 }
 
 /// The random numbers of one action. The kind decides which of them are used.
@@ -266,6 +275,9 @@ impl Fault {
         for node in self.nodes.iter().map(|(shard, rank)| shard % shards + shards * (ranks - 1).min(*rank)) {
             candidates.extend(Some(node).filter(|node| !candidates.contains(node)));
         }
+        if self.kind == Kind::Zone {
+            return vec![(self.at_ms, self.zone_loss(scenario))];
+        }
         if let Some(action) = self.action_of_course(&nodes[candidates[0]]) {
             return vec![(self.at_ms, action)];
         }
@@ -274,6 +286,22 @@ impl Fault {
             (Kind::Step(step), _) => {
                 let master = &nodes[candidates[0] % shards];
                 vec![step.action(node, master, Span::from_millis(self.length_ms))]
+            }
+            // See `add_rollout`.
+            (Kind::Upgrade(..), _) => Vec::new(),
+            (Kind::Reshard, _) => {
+                let choices = &mut ShrinkingChoices(self.parameters.iter());
+                Vec::from_iter(reshard(
+                    &nodes[..shards],
+                    candidates[0],
+                    Some(procedures::RESHARD_SLOTS),
+                    choices,
+                ))
+            }
+            (Kind::IsolateWithClients, _) => {
+                let others = nodes.iter().filter(|other| *other != node).cloned().map(Target::Node);
+                let groups = vec![vec![Target::Node(node.clone())], others.collect()];
+                vec![Action::Partition { groups, length: Some(Span::from_millis(self.length_ms)) }]
             }
             (_, Some(host)) => self.host_actions(host, node),
             (_, None) => self.node_actions(&nodes, &candidates, shards, &scenario.client_names()),
@@ -317,10 +345,9 @@ impl Fault {
             Family::Isolate | Family::Partition => NemesisFault::Partition,
             Family::Failover => return vec![failover(&nodes[candidates[0]], &mut choices)],
             Family::Move => {
-                return Vec::from_iter(reshard(&nodes[..shards], candidates[0] % shards, &mut choices));
+                return Vec::from_iter(reshard(&nodes[..shards], candidates[0] % shards, None, &mut choices));
             }
         };
-        let clients = if family == Family::Partition { clients } else { &[] };
         let generator =
             FaultGenerator { nodes, clients, versions: &[], max_loop_delay_ms: 500, max_loss_percent: 50 };
         let fault = generator.generate(kind, candidates, Span::from_millis(self.length_ms), &mut choices);
@@ -375,12 +402,17 @@ fn failover(node: &str, choices: &mut ShrinkingChoices<'_>) -> Action {
     Action::Command { node: Target::Node(node.to_owned()), argv, reply: None }
 }
 
-/// Moves some slots from the master with the index `source` to another master; `None` if there is no other.
-fn reshard(masters: &[String], source: usize, choices: &mut ShrinkingChoices<'_>) -> Option<Action> {
+/// Moves this number of slots, or a random one, from the master with the index `source` to another master; `None` if there is no other.
+fn reshard(
+    masters: &[String],
+    source: usize,
+    slots: Option<u64>,
+    choices: &mut ShrinkingChoices<'_>,
+) -> Option<Action> {
     let others = Some(masters.len() - 1).filter(|others| *others > 0)?;
     let from = &masters[source];
     let to = &masters[(source + 1 + choices.index(others)) % masters.len()];
-    let slots = choices.amount(1, 100);
+    let slots = slots.unwrap_or_else(|| choices.amount(1, 100));
     let line = format!(
         "--cluster reshard {to} --cluster-from {{id-of:{from}}} --cluster-to {{id-of:{to}}} \
          --cluster-slots {slots} --cluster-yes"

@@ -4,13 +4,14 @@ use std::ops::RangeInclusive;
 
 use proptest::collection::vec;
 use proptest::prelude::*;
+use rcsim_protocol::Version;
 use rcsim_scenario::Scenario;
 
 use super::fault_list::{BEGIN_MS, FaultList};
 use super::random_action::{
-    Kind, RandomAction, Scene, adapt_to_applications, fit_to_cluster, play_scenes, random_action,
+    Kind, Procedure, RandomAction, Scene, adapt_to_applications, fit_to_cluster, play_scenes, random_action,
 };
-use super::{Family, HostFault};
+use super::{Family, Handover, HostFault};
 
 /// Actions with the time between them, for a cluster of any size.
 #[derive(Clone, Debug)]
@@ -30,6 +31,7 @@ enum Style {
     ForCluster,
     ForApplications,
     Scenes(Scene),
+    Procedure(Procedure),
 }
 
 /// Draws this many actions of these kinds. Shrinks to fewer, earlier, shorter and milder ones, and to the first kind.
@@ -109,15 +111,54 @@ pub fn election_races(count: RangeInclusive<usize>) -> impl Strategy<Value = Tim
 }
 
 /// The faults for a test of failover. A case has up to three crashes, power losses, pauses or isolations from
-/// [`timelines`], one of [`deaths`], one of [`faults_at_elections`], or up to two [`election_races`].
+/// [`timelines`], one of [`deaths`] or of [`isolated_masters`], one of [`faults_at_elections`], or up to two [`election_races`].
 pub fn failover_faults() -> impl Strategy<Value = Timeline> + Clone {
     let families = [Family::Crash, Family::PowerOff, Family::Pause, Family::Isolate];
     prop_oneof![
         3 => timelines(&families, 1..=3),
         1 => deaths(1..=1),
+        1 => isolated_masters(1..=1),
         2 => faults_at_elections(&families, 1..=1),
         4 => election_races(1..=2),
     ]
+}
+
+/// This many times, a master is cut off from all other nodes until a replica has had time to replace it. The clients still
+/// reach it, so it acknowledges writes that it then loses.
+pub fn isolated_masters(count: RangeInclusive<usize>) -> impl Strategy<Value = Timeline> + Clone + use<> {
+    scenes(Scene::Isolation, &[Family::Isolate], count)
+}
+
+/// One zone crashes, loses its power or is cut off, and does not come back.
+///
+/// # Panics
+/// If the cluster of a case has no zones.
+pub fn zone_losses() -> impl Strategy<Value = Timeline> + Clone {
+    procedure(Procedure::ZoneLoss, &[Family::Crash])
+}
+
+/// Each node in turn is stopped, and restarted as this version, the replicas first. The next one follows when the cluster is
+/// healthy again. The time for which a node is away follows the node timeout, as in [`timelines`].
+pub fn rolling_upgrades(
+    version: Version,
+    handover: Handover,
+) -> impl Strategy<Value = Timeline> + Clone + use<> {
+    procedure(Procedure::Upgrade(version, handover), &[Family::Crash])
+}
+
+/// `redis-cli --cluster reshard` moves 1,000 slots between two masters. As soon as it has moved its first keys, a fault of one
+/// of these families hits the source or the target, and outlasts a failover. [`Family::Failover`] is a manual failover
+/// there. The cluster needs a client that writes, and nobody repairs the reshard afterwards.
+///
+/// # Panics
+/// If `families` is empty.
+pub fn interrupted_reshards(families: &[Family]) -> impl Strategy<Value = Timeline> + Clone + use<> {
+    procedure(Procedure::InterruptedReshard, families)
+}
+
+fn procedure(procedure: Procedure, families: &[Family]) -> impl Strategy<Value = Timeline> + Clone + use<> {
+    timelines(families, 1..=1)
+        .prop_map(move |timeline| Timeline { style: Style::Procedure(procedure), ..timeline })
 }
 
 fn scenes(
@@ -172,6 +213,9 @@ impl Timeline {
             Style::ForCluster => fit_to_cluster(&mut faults, &self.actions, scenario),
             Style::ForApplications => adapt_to_applications(&mut faults, &self.actions, scenario),
             Style::Scenes(scene) => faults = play_scenes(scene, faults, &self.actions, scenario),
+            Style::Procedure(procedure) => {
+                faults = procedure.faults(faults.remove(0), &self.actions[0], scenario)
+            }
         }
         FaultList::new(faults, self.fewest)
     }

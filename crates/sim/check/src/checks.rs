@@ -7,6 +7,7 @@
 
 mod early_recovery;
 mod examined;
+mod replaced;
 
 use rcsim_observe::audit::Flaw;
 use rcsim_observe::binaries::Exchange;
@@ -15,9 +16,11 @@ use rcsim_observe::{
     Attribution, BlindSpot, EventKind, Explanation, Fact, Finding, Operation, Place, Reconfiguration, Record,
     RecordedWrite, Redirection, Unjudged, WorldView,
 };
+use rcsim_protocol::election_hooks::ReplacedDecisions;
 
 use self::early_recovery::EarlyRecovery;
 pub use self::examined::RunTotals;
+use self::replaced::why_replaced;
 use crate::attribution::Attributor;
 use crate::blind_spots::BlindSpots;
 use crate::catalogue::InvariantInfo;
@@ -42,6 +45,8 @@ use crate::turn::Turn;
 pub struct Setup {
     /// The longest round trip between healthy nodes in ns, including delays from a slow event loop or disk.
     pub round_trip_ns: u64,
+    /// The decisions that a test's hooks replace. The invariants that only restate them are not judged.
+    pub replaced: ReplacedDecisions,
 }
 
 /// The invariant checkers of one run. A clone is independent, which is needed to fork a run.
@@ -54,6 +59,7 @@ pub struct Checks {
     attributor: Attributor,
     deadlines: Deadlines,
     early: EarlyRecovery,
+    replaced: ReplacedDecisions,
     next_deadline_ns: Option<u64>,
     /// The invariants that were still open at the end, each with its next deadline in ns.
     open: Vec<(&'static str, Option<u64>)>,
@@ -65,7 +71,9 @@ impl Checks {
 
     /// Creates the checkers for a new run.
     pub fn new(setup: Setup) -> Checks {
-        Checks::of(checkers(), setup)
+        let mut invariants = checkers();
+        invariants.retain(|checker| why_replaced(checker.description().id, setup.replaced).is_none());
+        Checks::of(invariants, setup)
     }
 
     /// For a run in which no server has cluster mode. It checks the invariants about one process and its disk.
@@ -96,6 +104,7 @@ impl Checks {
             attributor: Attributor::default(),
             deadlines: Deadlines::default(),
             early: EarlyRecovery::default(),
+            replaced: setup.replaced,
             next_deadline_ns: None,
             open: Vec::new(),
         };
@@ -334,6 +343,7 @@ impl Checks {
             let lacks_views = invariant.is_about_all_members() && world.has_real_members();
             let reason = (lacks_views
                 .then(|| "rcsim cannot look inside the real servers of this cluster".to_owned()))
+            .or_else(|| why_replaced(invariant.id, self.replaced).map(str::to_owned))
             .or_else(|| self.blindness(invariant, world))
             .or_else(|| self.attributor.doubt(invariant.id).map(str::to_owned));
             reason

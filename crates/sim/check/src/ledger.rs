@@ -147,6 +147,7 @@ pub struct WriteLedger {
     real: RealWrites,
     receipts: Receipts,
     confirmations: Confirmations,
+    most_fsyncs: u16,
     data_set: DataSet,
     has_client_writes: bool,
 }
@@ -238,6 +239,7 @@ impl WriteLedger {
                         self.has_client_writes = true;
                         self.confirmations.count_write();
                         self.confirmations.note_acknowledged(replicas);
+                        self.most_fsyncs = self.most_fsyncs.max(operation.fsyncs);
                     }
                     self.recent_writes += 1;
                     let held = self.held(key);
@@ -378,6 +380,11 @@ impl WriteLedger {
     /// The largest number of replicas that WAIT has reported for a write; `None` if no write was acknowledged.
     pub fn best_confirmation(&self) -> Option<u32> {
         self.confirmations.best()
+    }
+
+    /// The largest number of nodes that WAITAOF has reported for a write of a simulated client.
+    pub fn most_fsyncs(&self) -> u16 {
+        self.most_fsyncs
     }
 
     /// The number of writes whose loss would be noticed; 0 until the first one has been acknowledged.

@@ -240,6 +240,7 @@ mod tests {
             acknowledged_by: None,
             acknowledged_ns: 10,
             replicas: None,
+            fsyncs: 0,
             owner: Place(0),
             noticed_ns: 50,
             cause: LossCause::ReplicationWindow,

@@ -594,6 +594,7 @@ pub(crate) fn operation(times: (u64, u64), kind: OperationKind, outcome: Operati
         outcome,
         answered_by: None,
         replicas: None,
+        fsyncs: 0,
         unanswered: false,
     }
 }

@@ -114,6 +114,7 @@ impl Client {
                 outcome: OperationOutcome::Unknown,
                 answered_by: None,
                 replicas: None,
+                fsyncs: 0,
                 unanswered: true,
             })
         })
@@ -251,6 +252,11 @@ impl Client {
         match reply {
             Reply::Integer(replicas) if attempt.plan.is_wait(index) => {
                 attempt.replicas = u32::try_from(*replicas).ok();
+            }
+            Reply::Array(counts) if attempt.plan.is_wait(index) => {
+                if let [Reply::Integer(local), Reply::Integer(replicas)] = counts[..] {
+                    attempt.fsyncs = u16::try_from(local + replicas).unwrap_or(0);
+                }
             }
             Reply::Error(text) if !attempt.plan.is_wait(index) && !text.starts_with(GROUP_EXISTS) => {
                 attempt.refusal.get_or_insert_with(|| ErrorReply::read(text, from));
@@ -450,6 +456,7 @@ impl Client {
             outcome,
             answered_by: None,
             replicas: attempt.replicas,
+            fsyncs: attempt.fsyncs,
             unanswered: attempt.may_have_effect,
         };
         turn.effects.push(ClientEffect::Done { operation, answered_by: attempt.answered_by, failure });

@@ -70,6 +70,8 @@ pub struct WorkloadConfig {
     pub load_ns: u64,
     /// WAIT after each write: the number of replicas, and the timeout in ms.
     pub wait: Option<(u32, u64)>,
+    /// Whether that is WAITAOF, which also waits for the master's fsync.
+    pub is_wait_aof: bool,
 }
 
 /// Kinds of workload.
@@ -157,6 +159,7 @@ impl ClientSetup {
                 for_ms: 30_000,
                 load_ns: 10_000_000,
                 wait: None,
+                is_wait_aof: false,
             },
         }
     }

@@ -50,7 +50,8 @@ pub(crate) struct Workload {
 impl Workload {
     pub(crate) fn new(index: u32, load: &WorkloadConfig) -> Workload {
         let wait = |(replicas, ms): (u32, u64)| {
-            Command::new(["WAIT".to_owned(), replicas.to_string(), ms.to_string()])
+            let start: &[&str] = if load.is_wait_aof { &["WAITAOF", "1"] } else { &["WAIT"] };
+            Command::new(start.iter().map(ToString::to_string).chain([replicas.to_string(), ms.to_string()]))
         };
         Workload {
             keys: ClientKeys::new(load),

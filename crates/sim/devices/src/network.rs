@@ -465,6 +465,11 @@ impl<P: Clone> Network<P> {
         self.is_up(from) && self.is_up(to) && !self.rules.blocks(from, to)
     }
 
+    /// Whether any rule is in force. Without one, no path is cut or rejected.
+    pub fn has_faults(&self) -> bool {
+        self.rules.has_any_in_force()
+    }
+
     /// Whether a partition, a cut or the loss of all packets blocks the path from one host to another.
     pub fn is_cut(&self, from: HostIx, to: HostIx) -> bool {
         self.rules.blocks(from, to) || self.rules.loses_all(from, to)

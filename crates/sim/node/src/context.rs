@@ -4,7 +4,7 @@ use std::num::NonZeroI64;
 
 use rcsim_observe::Event;
 use rcsim_protocol::bulk::Weight;
-use rcsim_protocol::{NodeAddress, NodeId, NodeIx, Registry};
+use rcsim_protocol::{ElectionHooks, NodeAddress, NodeId, NodeIx, Registry};
 
 use crate::cluster::link::LinkId;
 use crate::cluster::view::View;
@@ -119,6 +119,8 @@ pub struct Context<'a> {
     pub chance: &'a mut dyn Chance,
     /// The list to which the node appends its effects.
     pub effects: &'a mut Effects,
+    /// A test's variant of the election, if it has one.
+    pub hooks: Option<&'a ElectionHooks>,
     /// The node's own clocks, which it puts here with each input. Unlike `now_ms`, they ignore a script's TIME.
     pub(crate) clock: Clock,
 }
@@ -132,7 +134,7 @@ impl<'a> Context<'a> {
         chance: &'a mut dyn Chance,
         effects: &'a mut Effects,
     ) -> Self {
-        Context { now_ms, registry, chance, effects, clock: Clock::at(now_ms) }
+        Context { now_ms, registry, chance, effects, hooks: None, clock: Clock::at(now_ms) }
     }
 
     /// Blocks the process for work on bulk, if there is any.

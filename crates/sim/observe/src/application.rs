@@ -161,3 +161,16 @@ pub struct Receipt {
     /// The reply, if the command was WAIT.
     pub replicas: Option<u32>,
 }
+
+impl Receipt {
+    /// The client number of a Rust test's own programs and external clients.
+    pub const OWN_CLIENT: u32 = u32::MAX;
+
+    /// The number of replicas that a reply confirms; `None` unless it is that of WAIT.
+    pub fn confirmation(command: &rcsim_protocol::Command, reply: &rcsim_protocol::Reply) -> Option<u32> {
+        match reply {
+            rcsim_protocol::Reply::Integer(count) if command.is(0, "WAIT") => u32::try_from(*count).ok(),
+            _ => None,
+        }
+    }
+}

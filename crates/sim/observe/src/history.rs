@@ -159,6 +159,8 @@ pub struct Operation {
     pub answered_by: Option<Place>,
     /// How many replicas had the write when WAIT returned; `None` if it was not asked for or gave no number.
     pub replicas: Option<u32>,
+    /// How many nodes had fsynced the write when WAITAOF returned, the master included; 0 without such a reply.
+    pub fsyncs: u16,
     /// A write that was sent at least once without getting a reply, so it may take effect later, even after the
     /// outcome.
     pub unanswered: bool,
@@ -287,6 +289,7 @@ mod tests {
             ])),
             answered_by: None,
             replicas: None,
+            fsyncs: 0,
             unanswered: false,
         };
         let mut seen = Vec::new();
@@ -315,6 +318,7 @@ mod tests {
             outcome: OperationOutcome::Unknown,
             answered_by: None,
             replicas: None,
+            fsyncs: 0,
             unanswered: true,
         };
         let strays = |operation: &Operation| {

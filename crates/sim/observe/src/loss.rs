@@ -135,6 +135,8 @@ pub struct Loss {
     pub acknowledged_ns: u64,
     /// The number of replicas that had it, as reported by WAIT.
     pub replicas: Option<u32>,
+    /// How many nodes had fsynced the write when WAITAOF returned, the master included; 0 without such a reply.
+    pub fsyncs: u16,
     /// The node that served its slot when it was found missing.
     pub owner: Place,
     /// When it was found missing, in ns.

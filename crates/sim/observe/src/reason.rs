@@ -191,6 +191,8 @@ pub enum VoteDenied {
     },
     /// The voter has just started, and its state is still fail (DV-42).
     Starting,
+    /// A real server would grant the vote, but a test's hook refuses it.
+    Hook,
 }
 
 /// How a replica became a master.

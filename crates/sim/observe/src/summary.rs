@@ -233,6 +233,9 @@ impl Names {
 
     /// The name of a client in the scenario.
     pub fn client(&self, client: u32) -> String {
+        if client == crate::Receipt::OWN_CLIENT {
+            return "the test".to_owned();
+        }
         self.clients.get(client as usize).cloned().unwrap_or_else(|| format!("client {client}"))
     }
 

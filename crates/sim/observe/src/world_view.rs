@@ -132,6 +132,11 @@ pub trait WorldView {
     fn fsync_was_interrupted(&self, _place: Place) -> bool {
         false
     }
+    /// The slots for which the clients get reads answered there now, as a report counts them. A master has none while it is
+    /// paused, stalled or cut off, and while it refuses reads.
+    fn served_slots(&self, _place: Place) -> SlotSet {
+        SlotSet::empty()
+    }
     /// Whether packets from one place reach the other now.
     fn reaches(&self, from: Place, to: Place) -> bool;
     /// Whether a partition, a cut or the loss of all packets blocks the path from one host to another, whether or not they

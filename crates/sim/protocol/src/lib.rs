@@ -14,6 +14,7 @@
 //! | [`nodes_conf`] | the parser of nodes.conf, and of the lines of CLUSTER NODES (rules NC-5 … NC-11) |
 //! | [`bus`] | the messages of the cluster bus, and their binary codec (rules WR-1 … WR-17) |
 //! | [`rule`] | the rules of the protocol that can be switched off |
+//! | [`election_hooks`] | the decisions of an election that a Rust test can replace |
 //! | [`settings`] | the configuration directives with their names, units, defaults and ranges (rules CF-1 …) |
 //! | [`served`] | the limits of a cluster that real clients use |
 //! | [`bulk`] | keys and writes that stand for data of real size |
@@ -33,6 +34,7 @@ pub mod bus;
 pub mod calendar;
 pub mod command;
 pub mod conversation;
+pub mod election_hooks;
 pub mod epoch;
 pub mod flags;
 pub mod key_hash;
@@ -55,6 +57,7 @@ pub mod words;
 
 pub use address::{NodeAddress, NodeHost};
 pub use command::Command;
+pub use election_hooks::ElectionHooks;
 pub use epoch::Epoch;
 pub use flags::NodeFlags;
 pub use node_id::NodeId;

@@ -208,6 +208,7 @@ fn operation(at_ms: u64, told: i64, place: u32) -> Operation {
         outcome: OperationOutcome::Counted(told),
         answered_by: Some(Place(place)),
         replicas: None,
+        fsyncs: 0,
         unanswered: false,
     }
 }
@@ -422,6 +423,7 @@ fn loss() -> Loss {
         acknowledged_by: Some(Place(0)),
         acknowledged_ns: 19_999_500_000,
         replicas: None,
+        fsyncs: 0,
         owner: Place(3),
         noticed_ns: 26_044_000_000,
         cause: LossCause::ReplicationWindow,

@@ -253,6 +253,7 @@ mod tests {
             outcome,
             answered_by: None,
             replicas: None,
+            fsyncs: 0,
             unanswered: false,
         }
     }

@@ -2,7 +2,7 @@
 
 use litemap::LiteMap;
 use rcsim_observe::summary::Millis;
-use rcsim_observe::{Loss, LossCause, Place, Summary};
+use rcsim_observe::{Loss, LossCause, Place, Receipt, Summary};
 use rcsim_protocol::SharedSort;
 use rcsim_protocol::phrases::counted_with_commas;
 use serde_json::{Value, json};
@@ -101,7 +101,7 @@ pub(crate) fn json(loss: &Loss, run: &Summary) -> Value {
         "client": names.client(loss.client),
         "key": &*loss.key,
         "command": command(loss),
-        "value": run.application(loss.client).is_none().then_some(loss.value),
+        "value": (run.application(loss.client).is_none() && loss.client != Receipt::OWN_CLIENT).then_some(loss.value),
         "acknowledged_by": loss.acknowledged_by.map(|place| names.place(place)),
         "acknowledged_ms": millis_json(Millis::from_ns(loss.acknowledged_ns)),
         "replicas": loss.replicas,

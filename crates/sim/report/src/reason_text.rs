@@ -132,6 +132,7 @@ pub fn vote_denied(why: VoteDenied) -> String {
         VoteDenied::AlreadyVoted { epoch } => format!("the voter has already voted in epoch {epoch}"),
         VoteDenied::RequesterIsMaster => "the voter sees the candidate as a master".to_owned(),
         VoteDenied::UnknownMaster => "the voter does not know the candidate's master".to_owned(),
+        VoteDenied::Hook => "the test's hook refuses it".to_owned(),
         VoteDenied::MasterUp => "the voter has not marked the candidate's master FAIL".to_owned(),
         VoteDenied::TooSoon { wait_ms } => {
             format!(

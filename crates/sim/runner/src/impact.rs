@@ -63,12 +63,13 @@ pub(crate) struct Results<'a> {
 
 impl ImpactMeter {
     /// Starts at time 0.
-    pub(crate) fn new(scenario: &Scenario, service: &SlotService, view: &dyn WorldView) -> ImpactMeter {
-        ImpactMeter { service: ServiceLog::new(scenario, service, view), ..ImpactMeter::default() }
+    pub(crate) fn new(service: &SlotService, view: At<'_>) -> ImpactMeter {
+        ImpactMeter { service: ServiceLog::new(service, view), ..ImpactMeter::default() }
     }
 
     /// Handles a record; `view` is the world after it.
-    pub(crate) fn observe(&mut self, record: &Record, timeline: &[Entry], view: &dyn WorldView) {
+    pub(crate) fn observe(&mut self, record: &Record, timeline: &[Entry], at: At<'_>) {
+        let view = &at;
         if let Some(place) = record.place {
             match &record.event {
                 Event::Exited { .. } | Event::Crashed | Event::PoweredOff => {
@@ -84,10 +85,10 @@ impl ImpactMeter {
                 self.elections.note_start(place, epoch, view);
             }
             if SlotService::concerned_node(record, view).is_some() {
-                self.service.look_at(place, view);
+                self.service.look_at(place, at);
             }
         } else if let Some(has_cuts) = self.faults.observe(record, timeline) {
-            self.service.look_at_network(has_cuts, view);
+            self.service.look_at_network(has_cuts, at);
         }
     }
 

@@ -13,7 +13,7 @@ use rcsim_observe::{
     Attribution, Crash, Ending, Event, Explanation, Finding, Loss, Place, Receipt, Reconfiguration, Record,
     RecordedWrite, Redirection, Unjudged, WorldView,
 };
-use rcsim_protocol::SharedSort;
+use rcsim_protocol::{ElectionHooks, SharedSort};
 use rcsim_scenario::{Entry, Scenario};
 
 use crate::cluster_faults::{ClusterFaults, Effect};
@@ -36,7 +36,10 @@ pub(crate) struct Judge {
 impl Judge {
     /// Creates the checkers for a new run of this scenario; `view` is the world at time 0.
     pub(crate) fn new(scenario: &Scenario, view: &dyn WorldView) -> Judge {
-        let setup = Setup { round_trip_ns: 2 * rcsim_world::longest_latency_ns(scenario) };
+        let setup = Setup {
+            round_trip_ns: 2 * rcsim_world::longest_latency_ns(scenario),
+            replaced: scenario.election_hooks.as_ref().map(ElectionHooks::replaced).unwrap_or_default(),
+        };
         let mut judge = Judge {
             checks: if scenario.cluster.is_absent() {
                 Checks::without_cluster(setup)

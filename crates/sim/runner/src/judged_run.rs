@@ -105,7 +105,7 @@ impl JudgedRun {
         let view = engine.world().at(0);
         let judge = Judge::new(scenario, &view);
         JudgedRun {
-            impact: ImpactMeter::new(scenario, judge.service(), &view),
+            impact: ImpactMeter::new(judge.service(), view),
             judge,
             engine,
             options,
@@ -395,7 +395,7 @@ impl JudgedRun {
             if !self.judge.observe_report_count(&records, index, &view) {
                 self.judge.observe(&records, index, world.plan(), &self.operations, &view);
                 self.failovers.observe(record, &view);
-                self.impact.observe(record, world.plan(), &view);
+                self.impact.observe(record, world.plan(), view);
             }
             if let Some(expectations) = &mut self.expectations {
                 expectations.observe(record, world);

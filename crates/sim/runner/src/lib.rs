@@ -99,6 +99,7 @@ pub fn vocabulary() -> rcsim_scenario::Vocabulary<'static> {
         weaknesses: rcsim_check::weakness_names(),
         real_servers: false,
         has_binaries: false,
+        has_hooks: false,
     }
 }
 

@@ -53,19 +53,27 @@ pub fn run_observed(
 }
 
 /// Like [`run`], but `watch` sees the world at the start and after every event. If it returns `false`, the run ends there,
-/// and is judged like an aborted one.
-pub fn run_watched(scenario: &Scenario, options: &Options, watch: Watch<'_>) -> Summary {
-    let watched = |servers: &Servers| {
+/// and is judged like an aborted one. `look` gets the summary and the final state.
+pub fn run_watched(
+    scenario: &Scenario,
+    options: &Options,
+    watch: Option<Watch<'_>>,
+    look: &mut dyn FnMut(&Summary, &dyn WorldView),
+) -> Summary {
+    with_model(|servers| {
         let run = JudgedRun::of_scenario(scenario, options, servers, &mut ())?;
         let budget = scenario.budget.map_or(EVENT_BUDGET, |budget| budget.events);
         let mut observer = ();
         let mut driver = Driver::new(run, budget, servers, &|| true, &mut observer);
-        driver.watch = Some(&mut *watch);
+        if let Some(watch) = watch {
+            driver.watch = Some(watch);
+        }
         let is_complete = driver.complete(options.until_ns);
         driver.run.abandon_commands(&mut ());
-        finish(&mut driver.run, is_complete)
-    };
-    with_model(watched).0
+        let (summary, _) = finish(&mut driver.run, is_complete)?;
+        look(&summary, &driver.run.world().at(summary.sim_ns));
+        Ok(summary)
+    })
 }
 
 /// Like [`run_observed`], but nodes run the binaries that `servers` selects.

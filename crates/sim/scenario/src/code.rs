@@ -91,6 +91,9 @@ codes! {
         "No run can meet both expectations. Remove or change one of them.";
     ONE_ANSWER = "RC0404", "a question without exactly one right answer",
         "Exactly one answer to a lesson's question must have `\"right\": true`.";
+    NEEDS_HOOKS = "RC0405", "a case that needs the hooks of a Rust test",
+        "The file has the faults of a run with a changed election, but not the code of that change. \
+         Run the test that it names.";
     NO_QUORUM = "RC0501", "no failover is possible in this cluster",
         "With fewer than three masters, the masters that survive a failure are not a majority, so a \
          failed master is never replaced (rules FD-8, FD-17).";

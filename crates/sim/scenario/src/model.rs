@@ -48,7 +48,7 @@ mod zones;
 pub use action::{Action, ActionKind, Address, DiskContents, FsyncFault, ProgramSpec};
 pub use aim::{Aim, MessageAim};
 pub use audit::{AuditDemand, AuditShutdown};
-pub use client::{ClientSpec, Pacing, Profile, ReadsFrom, Spread, Wait, Workload};
+pub use client::{ClientSpec, Pacing, Profile, ReadsFrom, Spread, Wait, WaitAof, Workload};
 pub use cluster::{
     ClockSpec, Cluster, ConfigFile, Member, MemberRole, NodeOverride, PublishedPort, RestartPolicy, SlotRange,
 };
@@ -158,8 +158,12 @@ object! {
         /// Marks a search for unknown bugs, such as a scenario that rcsim has generated as a whole. It may end in an outage,
         /// also because of a known weakness, and rcsim does not test its assumptions.
         pub generated: bool = with_default("generated", "false", "true"),
+        /// The Rust test whose hooks change the election in this case. Only that test can run it.
+        pub hooks_of_test: Option<String> = optional("hooks-of-test", r#""a_shorter_delay""#),
     }
     also {
+        /// Those hooks. A file has only the name of their test.
+        pub election_hooks: Option<rcsim_protocol::ElectionHooks>,
         /// The values that its file gives although they equal the defaults. Ask [`Scenario::gives`].
         pub stated_defaults: Vec<AssumedValue>,
     }

@@ -50,6 +50,8 @@ pub struct Vocabulary<'a> {
     pub real_servers: bool,
     /// Whether server binaries run, which may have settings that the model lacks.
     pub has_binaries: bool,
+    /// Whether the reader is a Rust test that has hooks for the election.
+    pub has_hooks: bool,
 }
 
 /// The state while a tree is read.

@@ -18,11 +18,18 @@ pub(super) enum Course {
     ForGood,
     /// It begins during an election in its shard, and hits the node that has just asked, voted or won.
     AtElection(Moment),
+    /// It begins when a reshard has moved its first keys.
+    AtMigration,
 }
 
 impl Fault {
     pub(in crate::strategies) fn has_trigger(&self) -> bool {
-        matches!(self.course, Course::AtWrite(..) | Course::AtElection(_))
+        matches!(self.course, Course::AtWrite(..) | Course::AtElection(_) | Course::AtMigration)
+    }
+
+    /// Whether it waits for an event that another fault causes, and so may begin as late as that one ends.
+    pub(in crate::strategies) fn follows_another_fault(&self) -> bool {
+        matches!(self.course, Course::AtElection(_) | Course::AtMigration)
     }
 
     pub(in crate::strategies) fn waits_for_election(&self) -> bool {
@@ -33,6 +40,9 @@ impl Fault {
     pub(in crate::strategies) fn trigger(&self, scenario: &Scenario) -> Option<When> {
         if let Course::AtElection(moment) = self.course {
             return Some(moment.in_shard(self.nodes[0].0, scenario));
+        }
+        if self.course == Course::AtMigration {
+            return Some(super::procedures::at_first_migration());
         }
         let Course::AtWrite(nth, moment) = self.course else { return None };
         let mut filter = RequestFilter::default();
@@ -70,7 +80,7 @@ impl Fault {
         match self.course {
             Course::Timed => {}
             // A fault that must outlast a timeout cannot be halved, but it may still be much too long.
-            Course::Plain | Course::AtElection(_) => {
+            Course::Plain | Course::AtElection(_) | Course::AtMigration => {
                 let length_ms = (self.length_ms * 7 / 8 / 100 * 100).max(SHORTEST_MS);
                 variants.push(Fault { length_ms, ..self.clone() });
             }

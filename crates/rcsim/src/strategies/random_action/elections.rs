@@ -15,6 +15,8 @@ use crate::strategies::fault_list::BEGIN_MS;
 pub(in crate::strategies) enum Scene {
     /// A master dies for good.
     Death,
+    /// A master is cut off from the other nodes until it has been replaced, but not from the clients.
+    Isolation,
     /// A master crashes, and the drawn fault begins during the election.
     FaultAtElection,
     /// One of the races that the safeguards of an election exist for.
@@ -69,6 +71,7 @@ pub(in crate::strategies) fn play_scenes(
         };
         match scene {
             Scene::Death => stage.death(),
+            Scene::Isolation => stage.isolation(),
             Scene::FaultAtElection => stage.fault_at_election(),
             Scene::Contest => stage.contest(shards, ranks),
         }
@@ -95,6 +98,11 @@ struct Stage {
 impl Stage {
     fn death(&mut self) {
         self.add_to_master(Family::Crash, self.timing.failover_ms()).course = Course::ForGood;
+    }
+
+    fn isolation(&mut self) {
+        let away_ms = self.timing.beyond_failover_ms(&mut |low, high| self.dice.between(low, high));
+        self.add(Kind::IsolateWithClients, 0, away_ms);
     }
 
     fn fault_at_election(&mut self) {

@@ -22,6 +22,7 @@ pub(super) struct AcknowledgedWrite {
     pub(super) change: ValueChange,
     pub(super) trail: Trail,
     replicas: Option<u32>,
+    fsyncs: u16,
     /// Where, when and why it was found missing.
     gone: Option<Box<LossRecord>>,
 }
@@ -64,6 +65,7 @@ impl AcknowledgedWrite {
             acknowledged_by: self.trail.by,
             acknowledged_ns: self.trail.told_ns,
             replicas: self.replicas,
+            fsyncs: self.fsyncs,
             owner: gone.owner,
             noticed_ns: gone.at_ns,
             cause: gone.fate.cause,
@@ -177,6 +179,7 @@ impl KeyWrites {
             change,
             trail,
             replicas: operation.replicas,
+            fsyncs: operation.fsyncs,
             gone: None,
         };
         self.forget_found(place);

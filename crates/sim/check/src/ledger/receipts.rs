@@ -110,6 +110,7 @@ impl Receipts {
             acknowledged_by: Some(write.executed_by),
             acknowledged_ns,
             replicas: wait.map(|wait| wait.replicas),
+            fsyncs: 0,
             owner: write.owner,
             noticed_ns: write.noticed_ns,
             cause: write.cause,

@@ -52,7 +52,7 @@ impl Block {
                 it.ended_ns.wrapping_sub(it.told_ns),
                 to_cell(it.answered_by.map(|place| place.0)),
                 to_cell(it.replicas),
-                it.unanswered.into(),
+                u64::from(it.fsyncs) << 1 | u64::from(it.unanswered),
             ]);
             let (kind, outcome) = share_column(packer.kind(&it.kind), packer.outcome(&it.outcome));
             kinds.push(kind);
@@ -74,7 +74,7 @@ impl Block {
     }
 
     pub(super) fn get(&self, row: usize) -> Operation {
-        let [key, client, invoked_ns, reply_ns, wait_ns, by, replicas, unanswered] = self.operations.row(row);
+        let [key, client, invoked_ns, reply_ns, wait_ns, by, replicas, rest] = self.operations.row(row);
         let (kind, outcome) = share_column(self.kinds.row(row), self.outcomes.row(row));
         let told_ns = invoked_ns.wrapping_add(reply_ns);
         Operation {
@@ -87,7 +87,8 @@ impl Block {
             outcome: self.outcome(outcome),
             answered_by: from_cell(by).map(Place),
             replicas: from_cell(replicas),
-            unanswered: unanswered != 0,
+            fsyncs: (rest >> 1) as u16,
+            unanswered: rest & 1 != 0,
         }
     }
 
@@ -241,6 +242,7 @@ mod tests {
             ended_ns: 9 * n,
             answered_by: from_cell(n % 3).map(Place),
             replicas: from_cell(n % 4),
+            fsyncs: (n % 3) as u16,
             unanswered: n < 9,
             ..operation((n, 2 * n), source.kind([n % 26, 1, 1, 2]), source.outcome([n % 11, 2, 2, 1]))
         };

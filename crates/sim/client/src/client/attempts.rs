@@ -39,6 +39,8 @@ pub(super) struct Attempt {
     pub(super) told_ns: Option<u64>,
     /// The reply to WAIT.
     pub(super) replicas: Option<u32>,
+    /// The number of nodes that its WAITAOF has returned.
+    pub(super) fsyncs: u16,
     /// The node that replied last.
     pub(super) answered_by: Option<SocketAddr>,
     /// The connection to which it was sent last.
@@ -64,6 +66,7 @@ impl Attempt {
             outcome: None,
             told_ns: None,
             replicas: None,
+            fsyncs: 0,
             answered_by: None,
             target: None,
             failure: None,
@@ -80,6 +83,7 @@ impl Attempt {
         self.refusal = None;
         self.outcome = None;
         self.replicas = None;
+        self.fsyncs = 0;
         self.told_ns = None;
     }
 

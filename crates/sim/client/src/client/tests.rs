@@ -117,6 +117,7 @@ fn an_acknowledged_write_names_the_answering_node() {
         outcome: OperationOutcome::Written,
         answered_by: None,
         replicas: None,
+        fsyncs: 0,
         unanswered: false,
     };
     let done = ClientEffect::Done { operation, answered_by: Some(address(1)), failure: None };

@@ -313,6 +313,10 @@ impl Rules {
         !self.blocked.is_empty() && from != to && self.blocked[from.index()].contains(to)
     }
 
+    pub(super) fn has_any_in_force(&self) -> bool {
+        !self.in_force.is_empty()
+    }
+
     /// Whether a rule loses every packet on this path. Of several rules that set the loss, the last one holds.
     pub(super) fn loses_all(&self, from: HostIx, to: HostIx) -> bool {
         let loss_of = |id: &u32| {

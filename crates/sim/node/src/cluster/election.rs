@@ -11,9 +11,10 @@
 use rcsim_observe::Event;
 use rcsim_observe::reason::{CannotFailover, Ignored, PromotionCause};
 use rcsim_protocol::bus::{Body, Header};
+use rcsim_protocol::election_hooks::Electorate;
 use rcsim_protocol::{Change, Epoch, NodeIx, Rule};
 
-use crate::cluster::{Cluster, ClusterHost, DataView};
+use crate::cluster::{Cluster, ClusterHost, DataView, hooks};
 use crate::context::{Clock, Context};
 
 /// A candidate waits at least this long for votes, in ms (EL-1).
@@ -34,6 +35,8 @@ pub(crate) struct Candidacy {
     pub(crate) failed_rank: u32,
     /// `failover_auth_epoch`: the epoch of the election.
     pub(crate) epoch: Epoch,
+    /// Whether a hook has changed the delay, which the best replica may then not skip.
+    pub(crate) has_own_delay: bool,
 }
 
 impl Cluster {
@@ -90,18 +93,25 @@ impl Cluster {
             self.emit_cannot_failover(CannotFailover::Expired, cx);
         } else if !self.candidacy.sent {
             self.ask_for_votes(master, manual, host.data(), cx);
-        } else if self.candidacy.votes >= self.quorum(Rule::MajorityElects) {
-            self.win_election(manual, host, cx);
+        } else {
+            self.check_votes(manual, host, cx);
+        }
+    }
+
+    fn check_votes(&mut self, manual: bool, host: &mut impl ClusterHost, cx: &mut Context<'_>) {
+        let electorate = Electorate { masters: self.size, stock_quorum: self.quorum(Rule::MajorityElects) };
+        let needed = hooks::needed_votes(&electorate, cx);
+        if self.candidacy.votes >= needed {
+            self.win_election(needed, manual, host, cx);
         } else {
             self.emit_cannot_failover(CannotFailover::WaitingVotes, cx);
         }
     }
 
     /// Takes the election's epoch and promotes this replica, after a majority has voted for it (EL-11, EL-18).
-    fn win_election(&mut self, manual: bool, host: &mut impl ClusterHost, cx: &mut Context<'_>) {
+    fn win_election(&mut self, needed: u32, manual: bool, host: &mut impl ClusterHost, cx: &mut Context<'_>) {
         let epoch = self.candidacy.epoch;
         let votes = self.candidacy.votes;
-        let needed = self.quorum(Rule::MajorityElects);
         cx.emit(Event::ElectionWon { epoch, votes, needed });
         // The higher config epoch is what makes every node prefer my claim to that of the old master (EL-20).
         if self.config_epoch() < epoch && self.keeps(Rule::WinnerTakesElectedEpoch) {

@@ -5,7 +5,7 @@
 use rcsim_observe::Event;
 use rcsim_protocol::{Change, NodeFlags, NodeIx, Offset, Registry, Rule};
 
-use crate::cluster::{Cluster, DataView};
+use crate::cluster::{Cluster, DataView, hooks};
 use crate::context::{Clock, Context};
 
 /// The fixed part of the election delay, and the upper bound of its random part, in ms (EL-6).
@@ -48,6 +48,11 @@ impl Cluster {
         if at_once {
             delay_ms = 0;
         }
+        let stock_ms = delay_ms;
+        if !self.manual_failover.in_progress() {
+            delay_ms = hooks::delay_ms(stock_ms, ranks.own, offset, self.node_timeout(), cx);
+        }
+        self.candidacy.has_own_delay = delay_ms != stock_ms;
         self.candidacy.time = cx.now_ms + delay_ms;
         if self.keeps(Rule::VotesStartAtZero) {
             self.candidacy.votes = 0;
@@ -56,7 +61,7 @@ impl Cluster {
         (self.candidacy.rank, self.candidacy.failed_rank) = (ranks.own, ranks.failed_masters);
         cx.emit(Event::ElectionScheduled { delay_ms, rank: ranks.own, offset });
         self.broadcast_pong_to_shard(data, cx);
-        at_once
+        at_once && delay_ms == 0
     }
 
     /// Whether my recorded ranks allow an election without delay (DV-18).
@@ -86,7 +91,10 @@ impl Cluster {
             });
         }
         let saved_ms = self.candidacy.time - cx.now_ms;
-        if saved_ms > 0 && self.may_start_election_at_once(master, ranks, data) {
+        if saved_ms > 0
+            && !self.candidacy.has_own_delay
+            && self.may_start_election_at_once(master, ranks, data)
+        {
             self.candidacy.time = cx.now_ms;
             cx.emit(Event::ElectionHastened { rank: ranks.own, saved_ms });
         }

@@ -39,6 +39,7 @@ pub(crate) mod fake;
 pub(crate) mod formed;
 mod gossip;
 mod handshake;
+mod hooks;
 mod host;
 pub(crate) mod link;
 mod manual_failover;

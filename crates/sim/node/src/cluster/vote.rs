@@ -23,7 +23,8 @@ impl Cluster {
         data: &impl DataView,
         cx: &mut Context<'_>,
     ) {
-        match self.check_vote_request(candidate, request, cx.clock) {
+        let stock = self.check_vote_request(candidate, request, cx.clock);
+        match self.hooked_vote(stock, candidate, request, cx) {
             Ok(master) => self.grant_vote(candidate, master, request, data, cx),
             Err(why) => {
                 cx.emit(Event::VoteDenied { candidate, why });

@@ -88,6 +88,7 @@ words! {
         RequesterIsMaster = "requester-is-master",
         UnknownMaster = "unknown-master",
         MasterUp = "master-up",
+        Hook = "hook",
         TooSoon = "too-soon",
         SlotEpoch = "slot-epoch",
     }

@@ -67,7 +67,8 @@ fn event_kind(filter: &EventFilter) -> String {
 pub(super) fn loss_conditions(wanted: LostWrites) -> String {
     let confirmed = wanted.confirmed_by.map(|replicas| format!(" after WAIT returned at least {replicas}"));
     let because = wanted.because.map(|cause| format!(" with the cause `{}`", cause.word()));
-    confirmed.unwrap_or_default() + &because.unwrap_or_default()
+    let fsynced = wanted.fsynced_by.map(|nodes| format!(" after WAITAOF counted at least {nodes}"));
+    confirmed.unwrap_or_default() + &fsynced.unwrap_or_default() + &because.unwrap_or_default()
 }
 
 fn lost_writes(wanted: LostWrites) -> String {

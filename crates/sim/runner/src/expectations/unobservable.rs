@@ -58,6 +58,11 @@ pub(super) fn obstacle_to_losses(spec: &Expectation, ledger: &WriteLedger) -> Op
     if let Some(reason) = ledger.why_application_losses_are_unknown() {
         return Some(reason);
     }
+    if wanted.fsynced_by.is_some_and(|needed| u32::from(ledger.most_fsyncs()) < needed) {
+        return Some(
+            "WAITAOF has confirmed no write for that many nodes; give a client a `wait-aof`, and use `appendonly yes` with Redis 7.2 or later",
+        );
+    }
     let needed = wanted.confirmed_by?;
     if ledger.best_confirmation().is_some_and(|best| best >= needed) {
         return None;

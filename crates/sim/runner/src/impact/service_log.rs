@@ -3,8 +3,8 @@
 use rcsim_check::SlotService;
 use rcsim_observe::impact::DownCause;
 use rcsim_observe::{Place, Process, WorldView};
-use rcsim_protocol::{NodeFlags, NodeIx, Slot, SlotSet};
-use rcsim_scenario::Scenario;
+use rcsim_protocol::{Slot, SlotSet};
+use rcsim_world::At;
 
 /// A change in the slots that a master offers, or in the reason why it offers none.
 #[derive(Clone, Debug)]
@@ -28,8 +28,6 @@ pub(super) struct ServiceLog {
     initial_changes: usize,
     /// By place.
     masters: Vec<Master>,
-    /// The hosts of the scenario's clients.
-    clients: Vec<u32>,
     has_cuts: bool,
 }
 
@@ -49,14 +47,8 @@ impl Master {
 }
 
 impl ServiceLog {
-    pub(super) fn new(scenario: &Scenario, service: &SlotService, view: &dyn WorldView) -> ServiceLog {
-        let is_client = |name: &String| scenario.clients.iter().any(|client| client.name == *name);
-        let hosts = (0..).zip(view.host_addresses());
-        let mut log = ServiceLog {
-            starts_formed: service.has_served(),
-            clients: hosts.filter(|(_, (_, name))| is_client(name)).map(|(host, _)| host).collect(),
-            ..ServiceLog::default()
-        };
+    pub(super) fn new(service: &SlotService, view: At<'_>) -> ServiceLog {
+        let mut log = ServiceLog { starts_formed: service.has_served(), ..ServiceLog::default() };
         (0..view.place_count()).for_each(|place| log.look_at(Place(place), view));
         log.initial_changes = log.changes.len();
         log
@@ -77,25 +69,23 @@ impl ServiceLog {
     }
 
     /// Notes what a node offers now.
-    pub(super) fn look_at(&mut self, place: Place, view: &dyn WorldView) {
+    pub(super) fn look_at(&mut self, place: Place, view: At<'_>) {
         if self.masters.len() <= place.index() {
             self.masters.resize(place.index() + 1, Master::default());
         }
-        let node = if view.process(place) == Process::Running { view.node(place) } else { None };
-        let master = node.and_then(|node| node.peer(node.me())).filter(|me| me.flags.any(NodeFlags::MASTER));
-        self.update(place, master.map_or_else(SlotSet::empty, |me| me.slots), view);
+        self.update(place, view.claimed_slots(place), view);
     }
 
     /// Notes who is cut off, after a fault of the network has begun or ended.
-    pub(super) fn look_at_network(&mut self, has_cuts: bool, view: &dyn WorldView) {
+    pub(super) fn look_at_network(&mut self, has_cuts: bool, view: At<'_>) {
         self.has_cuts = has_cuts;
         for place in (0..self.masters.len() as u32).map(Place) {
             self.update(place, self.masters[place.index()].slots.clone(), view);
         }
     }
 
-    fn update(&mut self, place: Place, slots: SlotSet, view: &dyn WorldView) {
-        let is_cut_off = self.has_cuts && !slots.is_empty() && self.is_cut_off(place, view);
+    fn update(&mut self, place: Place, slots: SlotSet, view: At<'_>) {
+        let is_cut_off = self.has_cuts && !slots.is_empty() && view.is_cut_off(place);
         let cause = if is_cut_off { DownCause::CutOff } else { cause_of_loss(place, view) };
         let master = Master { slots, is_cut_off, cause: Some(cause) };
         let after = master.reachable_slots();
@@ -111,33 +101,9 @@ impl ServiceLog {
             });
         }
     }
-
-    /// A master that only some clients reach is cut off if it is on the side of the minority. On the other side, it is
-    /// those clients that are cut off.
-    fn is_cut_off(&self, master: Place, view: &dyn WorldView) -> bool {
-        let meets = |host: u32| {
-            // A master can dial another node, but no client.
-            let is_rejected = view.is_path_rejected(host, master.0)
-                && (self.clients.contains(&host) || view.is_path_rejected(master.0, host));
-            !is_rejected && !view.is_path_cut(master.0, host) && !view.is_path_cut(host, master.0)
-        };
-        let is_in_minority = || {
-            let Some(node) = view.node(master) else { return false };
-            let has_slots = |peer: &NodeIx| node.peer(*peer).is_some_and(|peer| !peer.slots.is_empty());
-            let masters: Vec<_> = node.table().into_iter().filter(has_slots).collect();
-            let is_met =
-                |peer: &&NodeIx| view.place_of(**peer).is_none_or(|place| place == master || meets(place.0));
-            masters.iter().filter(is_met).count() <= masters.len() / 2
-        };
-        match self.clients.iter().filter(|client| meets(**client)).count() {
-            _ if self.clients.is_empty() => is_in_minority(),
-            0 => true,
-            reached => reached < self.clients.len() && is_in_minority(),
-        }
-    }
 }
 
-fn cause_of_loss(place: Place, view: &dyn WorldView) -> DownCause {
+fn cause_of_loss(place: Place, view: At<'_>) -> DownCause {
     match (view.process(place), view.node(place)) {
         (Process::Paused, _) => DownCause::Paused,
         (Process::Running, Some(_)) => DownCause::GaveUp,

@@ -43,6 +43,8 @@ object! {
         pub load: Span = with_default("load", r#""10ms""#, r#""50ms""#),
         /// Sends WAIT after each write.
         pub wait: Option<Wait> = optional("wait", r#"{ "replicas": 1, "timeout": "100ms" }"#),
+        /// Sends WAITAOF after each write instead. That needs `appendonly yes`, and Redis 7.2 or later.
+        pub wait_aof: Option<WaitAof> = optional("wait-aof", r#"{ "replicas": 1, "timeout": "2s" }"#),
         /// The nodes' `requirepass`, sent with AUTH or HELLO on every new connection.
         pub password: Option<String> = optional("password", r#""secret""#),
         /// The node whose side it takes in a partition that does not name the client itself.
@@ -67,6 +69,17 @@ object! {
         pub replicas: u32 = required("replicas", "1").of(ValueKind::Whole(1, 1_000)),
         /// How long it waits at most.
         pub timeout: Span = with_default("timeout", r#""1s""#, r#""100ms""#),
+    }
+}
+
+object! {
+    /// WAITAOF after each write. It always waits for the master's own fsync.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    pub struct WaitAof = "wait-aof" {
+        /// For how many replicas it waits too.
+        pub replicas: u32 = with_default("replicas", "0", "1").of(ValueKind::Whole(0, 1_000)),
+        /// How long it waits at most.
+        pub timeout: Span = with_default("timeout", r#""2s""#, r#""500ms""#),
     }
 }
 
@@ -178,6 +191,11 @@ impl ClientSpec {
     /// A client with every default: 200 operations a second over 100 keys, half of them reads.
     pub fn named(name: &str) -> ClientSpec {
         ClientSpec { name: name.to_owned(), ..completed(r#"{ "name": "" }"#) }
+    }
+
+    /// The arguments of its WAIT or its WAITAOF.
+    pub fn any_wait(&self) -> Option<Wait> {
+        self.wait_aof.map(|WaitAof { replicas, timeout }| Wait { replicas, timeout }).or(self.wait)
     }
 
     /// The most operations in flight at once; `None` if there is no limit.

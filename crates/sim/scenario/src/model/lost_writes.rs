@@ -17,6 +17,9 @@ object! {
         /// Only writes for which WAIT returned at least this number of replicas count. A run without any such write is
         /// inconclusive.
         pub confirmed_by: Option<u32> = optional("confirmed-by", "1").of(ValueKind::Whole(1, 1_000)),
+        /// Only writes count that at least this number of nodes had fsynced, the master included, when WAITAOF returned. A
+        /// run without any such write is inconclusive.
+        pub fsynced_by: Option<u32> = optional("fsynced-by", "2").of(ValueKind::Whole(1, 1_000)),
     }
 }
 
@@ -41,11 +44,14 @@ impl Expectation {
 
 impl LostWrites {
     /// No acknowledged write may be lost.
-    pub const NONE: LostWrites = LostWrites { count: Count::NONE, because: None, confirmed_by: None };
+    pub const NONE: LostWrites =
+        LostWrites { count: Count::NONE, because: None, confirmed_by: None, fsynced_by: None };
 
     /// Whether this loss is one of those that it counts.
     pub fn counts(&self, loss: &Loss) -> bool {
         let has_cause = self.because.map_or(!loss.is_late_write(), |cause| loss.cause == cause);
-        has_cause && loss.replicas.unwrap_or(0) >= self.confirmed_by.unwrap_or(0)
+        has_cause
+            && loss.replicas.unwrap_or(0) >= self.confirmed_by.unwrap_or(0)
+            && u32::from(loss.fsyncs) >= self.fsynced_by.unwrap_or(0)
     }
 }

@@ -35,6 +35,10 @@ pub(crate) fn scenario(
     let mut scenario = Scenario::read(named.as_ref().unwrap_or(root), &Scenario::KIND, &mut reading)?;
 
     complete(&mut scenario, root);
+    if !vocabulary.has_hooks {
+        reading.refuse_hooks(root);
+    }
+    elements("clients").iter().for_each(|client| reading.check_one_wait(client));
     if let Some(node) = root.get("exercise") {
         reading.check_exercise(node);
     }
@@ -90,6 +94,23 @@ fn complete(scenario: &mut Scenario, root: &TreeNode) {
 }
 
 impl Reading<'_> {
+    /// Without its hooks, such a case would silently run the stock election.
+    fn refuse_hooks(&mut self, root: &TreeNode) {
+        let Some(node) = root.get("hooks-of-test") else { return };
+        let test = node.text().unwrap_or_default().escape_debug();
+        let message = format!("this case needs the election hooks of the Rust test {test}");
+        let error = self.diagnostics.error(code::NEEDS_HOOKS, node.place, message).at(&node.pointer);
+        error.help("repeat it with that test, or remove this key to run its faults with the stock election");
+    }
+
+    fn check_one_wait(&mut self, client: &TreeNode) {
+        if let (Some(_), Some(node)) = (client.get("wait"), client.get("wait-aof")) {
+            let message = "a client cannot have both \"wait\" and \"wait-aof\"".to_owned();
+            let error = self.diagnostics.error(code::KEYS_EXCLUDE, node.place, message).at(&node.pointer);
+            error.help("remove one of them, or add a second client");
+        }
+    }
+
     /// Whether the values of these keys were accepted, so that others can be compared with them.
     pub(super) fn accepted(&self, node: &TreeNode, keys: &[&str]) -> bool {
         let mut given = keys.iter().filter_map(|key| node.get(key));

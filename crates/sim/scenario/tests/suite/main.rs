@@ -34,5 +34,6 @@ fn vocabulary() -> Vocabulary<'static> {
         weaknesses: &WEAKNESSES,
         real_servers: false,
         has_binaries: false,
+        has_hooks: true,
     }
 }

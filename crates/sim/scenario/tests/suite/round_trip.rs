@@ -108,7 +108,8 @@ fn expectation() -> impl Strategy<Value = Expectation> {
             |(count, because)| Expectation::LostAcknowledgedWrites(LostWrites {
                 count,
                 because,
-                confirmed_by: None
+                confirmed_by: None,
+                fsynced_by: None
             })
         ),
         (client(), count()).prop_map(|(client, count)| Expectation::Answered { client, count }),
@@ -462,6 +463,8 @@ fn scenario() -> impl Strategy<Value = Scenario> {
         exercise: None,
         generated: run.1.is_some(),
         stated_defaults: Vec::new(),
+        hooks_of_test: None,
+        election_hooks: None,
         log: vec![LogMoment {
             at: Span::from_secs(1),
             event: "fail".to_owned(),

@@ -40,7 +40,7 @@ pub(super) fn client_setup(
             burst: spec.burst,
             open: spec.pacing == Pacing::Open,
             patience_ns: OVERDUE_NS.max(MAX_TRIPS * longest_latency_ns(scenario))
-                + spec.wait.map_or(0, |wait| wait.timeout.as_nanos())
+                + spec.any_wait().map_or(0, |wait| wait.timeout.as_nanos())
                 + to_workload_kind(spec.workload).blocks_ns(),
             due_from_start: scenario.cluster.formed,
         },
@@ -57,7 +57,8 @@ pub(super) fn client_setup(
             read_ratio: (spec.reads.numerator, spec.reads.denominator),
             for_ms: spec.life.as_nanos() / 1_000_000,
             load_ns: spec.load.as_nanos(),
-            wait: spec.wait.map(|wait| (wait.replicas, wait.timeout.as_nanos() / 1_000_000)),
+            wait: spec.any_wait().map(|wait| (wait.replicas, wait.timeout.as_nanos() / 1_000_000)),
+            is_wait_aof: spec.wait_aof.is_some(),
         },
         password: spec.password.as_deref().map(Into::into),
         name,

@@ -85,6 +85,14 @@ enum Undo {
 }
 
 impl Faults {
+    /// The nodes that are within the grace period of a `stop`, each with the incarnation that has got SIGTERM.
+    pub(crate) fn terminated(&self) -> impl Iterator<Item = (Place, u32)> {
+        self.active.iter().flat_map(|index| &self.started[*index].undo).filter_map(|undo| match undo {
+            Undo::KillIfRunning(place, incarnation) => Some((*place, *incarnation)),
+            _ => None,
+        })
+    }
+
     /// Executes a timeline entry: starts its fault or its program, or sends its command.
     pub(crate) fn execute_entry(&mut self, run: EntryRun, cx: &mut FaultContext<'_>) {
         let cluster = &mut cx.cluster;

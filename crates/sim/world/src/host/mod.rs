@@ -179,6 +179,13 @@ impl Host {
         self.machine.stalled_until(self.process.get().and_then(|process| process.blocked_since()), now)
     }
 
+    /// Whether the process is stalled now.
+    pub(crate) fn is_stalled(&self, now: Nanos) -> bool {
+        let blocked_since = self.process.get().and_then(|process| process.blocked_since());
+        blocked_since
+            .is_some_and(|since| since < now && self.machine.stalled_until(blocked_since, now) == now)
+    }
+
     /// The blocks that clients could notice, with their causes.
     pub(crate) fn blocks(&self, now: Nanos) -> Vec<Block> {
         self.machine

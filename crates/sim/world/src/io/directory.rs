@@ -3,7 +3,8 @@
 //! Nodes are added before all other hosts, so a node's [`Place`] has the same number as its host. Nodes that are added
 //! during a run take *spare* hosts, which directly follow those of the first nodes and are invisible until then.
 
-use rcsim_devices::HostIx;
+use litemap::LiteMap;
+use rcsim_devices::{ConnId, HostIx};
 use rcsim_node::StackStore;
 use rcsim_observe::Place;
 use rcsim_scenario::StandaloneRole;
@@ -56,6 +57,8 @@ pub(crate) struct Directory {
     applications: Vec<HostIx>,
     /// The number of connections that they have opened.
     stream_count: u32,
+    /// The open connections of a test's own clients, each with its number among those; `None` before the first one.
+    own_connections: Option<LiteMap<ConnId, u32>>,
 }
 
 impl Directory {
@@ -188,6 +191,26 @@ impl Directory {
     pub(crate) fn next_stream_id(&mut self) -> StreamId {
         self.stream_count += 1;
         StreamId(FIRST_STREAM_ID + (self.stream_count - 1))
+    }
+
+    /// Notes a connection of a test's own client, and returns the number under which its writes are followed.
+    pub(crate) fn add_own_connection(&mut self, conn: ConnId) -> u32 {
+        let id = self.next_stream_id().0;
+        self.own_connections.get_or_insert_default().insert(conn, id);
+        id
+    }
+
+    pub(crate) fn remove_own_connection(&mut self, conn: ConnId) {
+        self.own_connections.get_or_insert_default().remove(&conn);
+    }
+
+    pub(crate) fn own_connection(&self, conn: ConnId) -> Option<u32> {
+        self.own_connections.as_ref()?.get(&conn).copied()
+    }
+
+    /// Whether a test's own client has ever connected.
+    pub(crate) fn has_own_clients(&self) -> bool {
+        self.own_connections.is_some()
     }
 
     pub(crate) fn mark_as_host_of_real_clients(&mut self, host: HostIx, stacks: StackStore) {

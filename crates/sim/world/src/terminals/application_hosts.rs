@@ -112,9 +112,11 @@ impl<'a> ApplicationsView<'a> {
         self.terminals.terminals.iter().any(|terminal| self.io.directory.name(terminal.host()) == name)
     }
 
-    /// Whether the writes of real clients or of applications are followed.
+    /// Whether the writes of real clients, of applications or of a test's own clients are followed.
     pub fn are_writes_followed(self) -> bool {
-        self.io.directory.host_of_real_clients().is_some() || !self.is_empty()
+        self.io.directory.host_of_real_clients().is_some()
+            || self.io.directory.has_own_clients()
+            || !self.is_empty()
     }
 
     /// The state of each, in the order of their first start. None is marked as having met a fault.

@@ -122,6 +122,11 @@ impl ExternalClientHandle<'_> {
         self.cx.io.network.degrade(&[self.terminal.host()], &nodes, latency);
     }
 
+    /// Makes the writes of its later connections count as those of the test, whose losses the summary lists.
+    pub fn judge_writes(&mut self) {
+        self.terminal.judge_writes();
+    }
+
     /// Connects, sends or closes. The client chooses the numbers of its connections and must not use a number twice.
     pub fn perform_request(&mut self, request: ProgramEffect) {
         self.terminal.apply_external_request(request, &mut self.cx);
@@ -131,6 +136,7 @@ impl ExternalClientHandle<'_> {
     pub fn send_pipeline(&mut self, connection: u32, commands: Vec<Command>) {
         match self.terminal.connection(connection) {
             Some(conn) if commands.len() > 1 => {
+                commands.iter().for_each(|command| self.terminal.note_command(connection, command, &self.cx));
                 send_commands(conn, commands, &mut self.cx);
             }
             _ => {

@@ -4,6 +4,7 @@
 //! line that is entered while a program runs waits until that program ends.
 
 mod connections;
+mod own_writes;
 
 use std::collections::VecDeque;
 use std::net::{IpAddr, SocketAddr};
@@ -18,6 +19,7 @@ use rcsim_observe::{Event, Place};
 use rcsim_process_api::FilesRead;
 use rcsim_scenario::Action;
 
+use self::own_writes::OwnWrites;
 use super::application::Application;
 use super::audit::audit_as_program;
 use super::command_line::{expand_command_line, expand_lines};
@@ -45,6 +47,9 @@ pub(crate) struct Terminal {
     queue: VecDeque<(usize, Option<Program>)>,
     /// The open connections, by the program's own number for each.
     connections: LiteMap<u32, ConnId>,
+    /// Whether the present program or the external client is a test's own, so that its writes are judged.
+    is_own_client: bool,
+    own_writes: OwnWrites,
     /// The IP address that the program dialed, for connections that reached a host with another address.
     dialed_ips: LiteMap<u32, IpAddr>,
     /// The number of programs that have started here. Timers carry it to detect that their program has ended.
@@ -92,6 +97,8 @@ impl Terminal {
             running: None,
             queue: VecDeque::new(),
             connections: LiteMap::new(),
+            is_own_client: false,
+            own_writes: OwnWrites::default(),
             dialed_ips: LiteMap::new(),
             incarnation: 0,
             next_connection: 0,
@@ -182,6 +189,7 @@ impl Terminal {
             return;
         }
         let Some((entry, custom)) = self.queue.pop_front() else { return };
+        self.is_own_client = custom.is_some();
         let title = cx.io.plan[entry].program().map(|program| program.title).unwrap_or_default();
         let (program, line) = match (&cx.io.plan[entry].action, custom) {
             (Action::Cli { line, .. }, Some(program)) => (program, line.to_string()),
@@ -410,6 +418,11 @@ impl Terminal {
     pub(super) fn attach_external_client(&mut self, io: &mut Io) {
         self.external.get_or_insert_default();
         io.directory.mark_as_external_client(self.host);
+    }
+
+    /// Notes that the external client is a test's own.
+    pub(super) fn judge_writes(&mut self) {
+        self.is_own_client = true;
     }
 
     /// Applies a request of the external client, and stores an immediate answer like any other input.

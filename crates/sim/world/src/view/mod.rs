@@ -12,6 +12,7 @@
 mod binaries;
 mod circumstances;
 mod members;
+mod service;
 mod states;
 mod summaries;
 mod targets;
@@ -24,7 +25,7 @@ use rcsim_observe::{
     BlindSpot, CrashReport, DiskTrouble, KeyState, NodeView, Operation, Place, Process, StoredData,
     StoredValue, WorldView,
 };
-use rcsim_protocol::{AddressIx, Epoch, NodeId, NodeIx, Settings};
+use rcsim_protocol::{AddressIx, Epoch, NodeId, NodeIx, Settings, SlotSet};
 
 pub use self::binaries::BinariesView;
 use crate::clients::Clients;
@@ -182,6 +183,10 @@ impl WorldView for At<'_> {
 
     fn reaches(&self, from: Place, to: Place) -> bool {
         self.io.network.reaches(host_of(from), host_of(to))
+    }
+
+    fn served_slots(&self, place: Place) -> SlotSet {
+        self.slots_served_by(place)
     }
 
     fn is_path_cut(&self, from: u32, to: u32) -> bool {

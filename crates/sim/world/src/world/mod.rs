@@ -277,6 +277,14 @@ impl World {
         Some(self.ledger.has_ended(self.io.plan.iter().rposition(|entry| entry.id == id)?))
     }
 
+    /// A node whose process has got SIGTERM and still runs.
+    pub fn stopping_node(&self) -> Option<Place> {
+        self.faults.terminated().find_map(|(place, incarnation)| {
+            let machine = self.hosts[place].machine();
+            (machine.incarnation() == incarnation && machine.has_process()).then_some(place)
+        })
+    }
+
     /// Ends all active faults; killed processes stay down. Returns whether any fault was active.
     pub fn heal_all_faults_at_end(&mut self, schedule: &mut Schedule) -> bool {
         let (faults, mut cx) = self.split_into_parts(schedule);

@@ -24,7 +24,10 @@ fn tables(file: &Path, at: Option<Span>) -> Vec<String> {
     let names: Vec<String> = cluster.nodes().into_iter().map(|node| node.name).collect();
     let replies =
         names.iter().filter_map(|name| cluster.command(name, ["CLUSTER", "NODES"]).expect("it is a node"));
-    replies.map(|reply| reply.to_string()).filter(|table| table.contains("myself")).collect()
+    let tables = replies.map(|reply| reply.to_string()).filter(|table| table.contains("myself")).collect();
+    // These scenarios exist to violate an invariant, and have their own tests for that.
+    _ = cluster.findings();
+    tables
 }
 
 /// Returns the scenarios whose state gets no repair, or whose imported run contradicts doctor.

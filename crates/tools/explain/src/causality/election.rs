@@ -148,7 +148,10 @@ fn objection(why: VoteDenied, past: &Past<'_>) -> Option<usize> {
             _ => false,
         }),
         VoteDenied::Starting => past.last_here(|event| matches!(event, Event::Started { .. })),
-        VoteDenied::RequesterIsMaster | VoteDenied::UnknownMaster | VoteDenied::MasterUp => None,
+        VoteDenied::RequesterIsMaster
+        | VoteDenied::UnknownMaster
+        | VoteDenied::MasterUp
+        | VoteDenied::Hook => None,
     }
 }
 

@@ -32,7 +32,7 @@ pub(super) struct WriteBlock {
 struct Rows {
     /// Each kind of change with its command, and with the greatest value that it has in the block.
     changes: Box<[(&'static str, ValueChange)]>,
-    writes: PackedRows<4>,
+    writes: PackedRows<5>,
     trails: PackedRows<6>,
     sightings: PackedRows<6>,
 }
@@ -139,7 +139,7 @@ impl WriteBlock {
         let mut writes = Vec::new();
         let mut trails = Vec::new();
         let mut sightings = Vec::new();
-        for AcknowledgedWrite { client, command, change, trail, replicas, gone: _ } in acks {
+        for AcknowledgedWrite { client, command, change, trail, replicas, fsyncs, gone: _ } in acks {
             let is_alike = |(name, it): &(&str, ValueChange)| {
                 (it.kind, &it.field, it.for_ms, name) == (change.kind, &change.field, change.for_ms, command)
             };
@@ -148,7 +148,13 @@ impl WriteBlock {
                 changes.len() - 1
             });
             changes[index].1.value = changes[index].1.value.max(change.value);
-            writes.push([index as u64, change.value, u64::from(*client), to_cell(*replicas)]);
+            writes.push([
+                index as u64,
+                change.value,
+                u64::from(*client),
+                to_cell(*replicas),
+                u64::from(*fsyncs),
+            ]);
             let by = to_cell(trail.by.map(|it| it.0));
             let [stream, offset] = pack_position(trail.position);
             let flags = u64::from(trail.is_on_all_replicas) | u64::from(trail.is_unconfirmed) << 1;
@@ -191,13 +197,14 @@ impl WriteBlock {
 
     pub(super) fn writes(&self) -> impl Iterator<Item = AcknowledgedWrite> {
         (0..self.rows.writes.len()).map(|row| {
-            let [index, value, client, replicas] = self.rows.writes.row(row);
+            let [index, value, client, replicas, fsyncs] = self.rows.writes.row(row);
             let (command, change) = self.rows.changes[index as usize].clone();
             AcknowledgedWrite {
                 client: client as u32,
                 command,
                 change: ValueChange { value, ..change },
                 trail: self.trail(row),
+                fsyncs: fsyncs as u16,
                 replicas: from_cell(replicas),
                 gone: None,
             }

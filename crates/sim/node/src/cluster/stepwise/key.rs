@@ -52,7 +52,7 @@ impl Stepwise {
         let Cluster {
             current_epoch,
             last_vote_epoch,
-            candidacy: Candidacy { time, votes, sent, rank, failed_rank, epoch },
+            candidacy: Candidacy { time, votes, sent, rank, failed_rank, epoch, has_own_delay: _ },
             deferred,
             pfail_count,
             state_ok,

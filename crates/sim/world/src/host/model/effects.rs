@@ -294,7 +294,8 @@ impl ModelProcess {
             Some((host, Some(SocketUse::ClientSide(number)))) if Some(host) == real_clients => Some(number),
             Some((_, Some(SocketUse::Application(stream)))) => Some(stream.0),
             // The application has closed the connection. No reply arrives on a connection with this number.
-            _ => self.sockets.of_applications.contains(&client).then_some(u32::MAX),
+            _ if self.sockets.of_applications.contains(&client) => Some(u32::MAX),
+            _ => self.sockets.clients.get(&client).and_then(|conn| cx.io.directory.own_connection(*conn)),
         };
         let recorded =
             RecordedWrite { write: written.write, place: cx.place(), at_ns: cx.now().0, connection };

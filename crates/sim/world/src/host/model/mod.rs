@@ -249,7 +249,9 @@ impl ModelProcess {
         }
         let registry = &mut cx.io.registry;
         let effects = &mut cx.io.effects;
-        call(node, &mut Context::new(now_ms, registry, &mut cx.machine.random, effects));
+        let mut context = Context::new(now_ms, registry, &mut cx.machine.random, effects);
+        context.hooks = cx.io.scenario.election_hooks.as_ref();
+        call(node, &mut context);
         Self::note_refusals(node, cx.machine, cx.schedule.now());
     }
 

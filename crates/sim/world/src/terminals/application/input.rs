@@ -99,10 +99,7 @@ impl Application {
             reply.write_resp(conversation.version(), &mut bytes);
             let Paired::Complete(request) = meaning else { continue };
             self.tally.count_reply(&request.command, reply, *node, received_ns);
-            let replicas = match reply {
-                Reply::Integer(count) if request.command.is(0, "WAIT") => u32::try_from(*count).ok(),
-                _ => None,
-            };
+            let replicas = Receipt::confirmation(&request.command, reply);
             let client = self.tally.client();
             let connection = id.0;
             let sent_ns = request.note;

@@ -84,6 +84,13 @@ impl Terminal {
         let (to, port) = destination;
         let conn = cx.io.connect(self.host, to, port, SocketUse::ClientSide(number), cx.schedule);
         self.connections.insert(number, conn);
+        // The writes of real clients are followed in another way.
+        if self.is_own_client
+            && cx.io.directory.host_of_real_clients() != Some(self.host)
+            && let Some(node) = cx.io.directory.place_of(to)
+        {
+            self.own_writes.open(number, conn, node, cx.io);
+        }
         if self.external.is_some() {
             let node = cx.io.directory.place_of(destination.0);
             cx.io.requests.open(conn, self.host, number, node, cx.schedule.now().0);
@@ -96,7 +103,7 @@ impl Terminal {
 
     /// Sends a command. Returns `Closed` for the program if the connection is not open.
     pub(super) fn send_command(
-        &self,
+        &mut self,
         number: u32,
         command: Command,
         cx: &mut ClusterContext<'_>,
@@ -110,6 +117,7 @@ impl Terminal {
             cx.record(None, Event::ProgramAsked { fault: cx.ledger.fault_number(entry) });
         }
         let Some(conn) = self.connection(number) else { return Some(ProgramInput::Closed(number)) };
+        self.note_command(number, &command, cx);
         match cx.io.directory.host_of_real_clients() == Some(self.host) {
             true => send_commands(conn, vec![command], cx),
             false => cx.io.send(conn, End::Opener, Payload::Command(command), cx.schedule),
@@ -117,8 +125,19 @@ impl Terminal {
         None
     }
 
+    /// Notes a command that is about to be sent.
+    pub(in crate::terminals) fn note_command(
+        &mut self,
+        number: u32,
+        command: &Command,
+        cx: &ClusterContext<'_>,
+    ) {
+        self.own_writes.note_command(number, command, cx.schedule.now().0);
+    }
+
     fn pass_reply(&mut self, number: u32, reply: Reply, cx: &mut ClusterContext<'_>) {
         cx.schedule.fingerprint().mix(&[self.host.0.into(), reply.is_error().into()]);
+        cx.io.journal.receipts.extend(self.own_writes.receipt(number, &reply, cx.schedule.now().0));
         self.pass_input(ProgramInput::Reply(number, reply), cx);
     }
 
@@ -131,6 +150,7 @@ impl Terminal {
     /// Removes a connection from the terminal's table without closing it, and frees the state kept for it.
     pub(super) fn remove_connection(&mut self, number: u32, io: &mut Io) -> Option<ConnId> {
         let conn = self.release_connection(number)?;
+        self.own_writes.close(number, conn, io);
         if let Some(external) = &mut self.external {
             external.encoder.forget_connection(conn);
         }
