@@ -115,7 +115,7 @@ impl<'a> RunSetup<'a> {
             until_ns: arguments.until.map(Span::as_nanos),
             keep: keep(arguments, terminal.level),
             operations: arguments.history.is_some(),
-            history: true,
+            history: shows_history(arguments, terminal.level),
             known_weaknesses: arguments.known_weaknesses.into(),
         };
         Ok(RunSetup { arguments, terminal, source, scenario, options, servers, watched_servers })
@@ -243,6 +243,11 @@ fn keep(arguments: &RunArguments, level: Option<Interest>) -> Keep {
         true => Keep::All,
         false => Keep::Story,
     }
+}
+
+/// Whether the output says which keys were linearizable. That search takes a third of a long run.
+fn shows_history(arguments: &RunArguments, level: Option<Interest>) -> bool {
+    arguments.format != RunFormat::Human || arguments.html.is_some() || level > Some(Interest::Story)
 }
 
 /// Compares the fingerprints of two identical runs. If they differ, this overrides every other verdict.

@@ -18,8 +18,8 @@ use block::Block;
 const BLOCK_LEN: usize = 8192;
 /// A log with fewer unpacked operations is not worth packing.
 const MOST_UNPACKED: usize = 8 * BLOCK_LEN;
-/// A [`SlotGroup`] has at most this fraction of a long log, unless a single slot has more. Each group costs a pass
-/// over the keys of all operations.
+/// A [`SlotGroup`] has at most this fraction of a long log, unless a single slot has more. Only one group at a time
+/// is unpacked.
 const GROUP_SHARE: usize = 128;
 
 /// All operations so far. A clone shares the packed ones.
@@ -47,7 +47,7 @@ pub(crate) struct SlotGroup<'a> {
     slots: Range<usize>,
     pub(crate) operations: Cow<'a, [Operation]>,
     /// The indexes of the operations in the log; empty if the group is the whole log.
-    indexes: Vec<usize>,
+    indexes: Vec<u32>,
 }
 
 impl OperationLog {
@@ -137,24 +137,21 @@ impl OperationLog {
         let unpacked_slots: Vec<usize> = self.unpacked.iter().map(|it| slot_of(&it.key)).collect();
         let mut counts = vec![0; all];
         self.visit_slots(&unpacked_slots, |_, slot| counts[slot] += 1);
-        let most = BLOCK_LEN.max(self.len() / GROUP_SHARE);
-        let mut first = 0;
-        let mut len = 0;
-        for slot in 0..all {
-            len += counts[slot];
-            if counts.get(slot + 1).is_some_and(|next| len == 0 || len + next <= most) {
-                continue;
-            }
-            let slots = first..slot + 1;
-            let mut indexes = Vec::with_capacity(len);
-            self.visit_slots(&unpacked_slots, |index, slot| {
-                if slots.contains(&slot) {
-                    indexes.push(index);
-                }
-            });
-            let operations = indexes.iter().map(|index| self.get(*index).into_owned()).collect();
+
+        let ranges = group_slots(&counts, BLOCK_LEN.max(self.len() / GROUP_SHARE));
+        let mut group_of_slot = Vec::with_capacity(all);
+        let mut members: Vec<Vec<u32>> = Vec::new();
+        for (group, slots) in ranges.iter().enumerate() {
+            group_of_slot.resize(slots.end, group);
+            members.push(Vec::with_capacity(counts[slots.clone()].iter().sum()));
+        }
+        self.visit_slots(&unpacked_slots, |index, slot| {
+            members[group_of_slot[slot]].push(u32::try_from(index).expect("a run has fewer operations than events"));
+        });
+
+        for (slots, indexes) in ranges.into_iter().zip(members) {
+            let operations = indexes.iter().map(|index| self.get(*index as usize).into_owned()).collect();
             visitor(&SlotGroup { slots, operations, indexes });
-            (first, len) = (slot + 1, 0);
         }
     }
 
@@ -189,8 +186,24 @@ impl SlotGroup<'_> {
 
     /// Converts an index in the group to one in the log.
     pub(crate) fn index_in_log(&self, index: usize) -> usize {
-        self.indexes.get(index).copied().unwrap_or(index)
+        self.indexes.get(index).map_or(index, |in_log| *in_log as usize)
     }
+}
+
+/// Divides the slots into ranges with at most `most` operations each, given the number in each slot.
+fn group_slots(counts: &[usize], most: usize) -> Vec<Range<usize>> {
+    let mut ranges = Vec::new();
+    let mut first = 0;
+    let mut len = 0;
+    for (slot, count) in counts.iter().enumerate() {
+        len += count;
+        if counts.get(slot + 1).is_none_or(|next| len > 0 && len + next > most) {
+            ranges.push(first..slot + 1);
+            first = slot + 1;
+            len = 0;
+        }
+    }
+    ranges
 }
 
 fn slot_of(key: &str) -> usize {
