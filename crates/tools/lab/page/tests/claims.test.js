@@ -54,6 +54,7 @@ const CLAIMS = [
     {
       "in less than two seconds": (s) => s.at(12_000).think("e1", "o") === 6,
       "n4 told three of the five": (s) => s.toldBy("n4").length === 3,
+      "about 4 seconds with 20 nodes, with 50, and with 100": () => [10, 25, 50].every((masters) => Math.abs(newsTakesMs(masters) - 4000) < 1500),
       "each node sends about 10 kB per second": () => sendsAbout(10),
       "With 100 nodes, each sends about 150 kB": () => sendsAbout(150, "--set", "cluster.masters=50"),
       "only about 33 kB per second": () => sendsAbout(33, "--set", "cluster.masters=50", "--set", "cluster-node-timeout=15s"),
@@ -169,6 +170,15 @@ const CLAIMS = [
 /** @param {string[]} words */
 function traceOf(...words) {
   return rcsim(["run", ...words, "--trace", "trace.ndjson"]).trace;
+}
+
+/**
+ * How long the last node of the lesson on gossip takes to learn of the new one.
+ * @param {number} masters each with one replica
+ */
+function newsTakesMs(masters) {
+  const trace = traceOf("course/02-gossip-spreads-the-news", "--set", `cluster.masters=${masters}`);
+  return trace.findLast((it) => it.event === "node-added" && it.subject === "e1").at_ms - 10_000;
 }
 
 /**
