@@ -78,6 +78,25 @@ fn waitaof_protects_a_write_only_on_the_disks_that_it_has_counted() -> Result<()
 }
 
 #[test]
+fn a_client_gets_the_answers_to_its_own_waits() {
+    let unknown_outcomes = |client: ClientSpec| {
+        let mut sim = cluster(Version::Valkey91).client(client).build().expect("it is valid");
+        sim.run_for(Duration::from_secs(8));
+        sim.summary().clients.unknown
+    };
+    let timeout = Span::from_secs(2);
+    assert_eq!(
+        unknown_outcomes(ClientSpec { wait_aof: Some(WaitAof { replicas: 1, timeout }), ..writer() }),
+        0
+    );
+
+    // There is only one replica, so each WAIT lasts until its timeout.
+    let waiting = ClientSpec { wait: Some(Wait { replicas: 2, timeout }), concurrency: Some(1), ..writer() };
+    assert_eq!(unknown_outcomes(waiting.clone()), 0);
+    assert!(unknown_outcomes(ClientSpec { timeout: Some(Span::from_secs(1)), ..waiting }) > 0);
+}
+
+#[test]
 fn a_server_without_waitaof_has_confirmed_nothing() {
     let client =
         ClientSpec { wait_aof: Some(WaitAof { replicas: 0, timeout: Span::from_secs(2) }), ..writer() };

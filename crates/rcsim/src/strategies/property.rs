@@ -191,7 +191,7 @@ impl Property {
         let mut coverage = Coverage::default();
         match self.search(&mut coverage) {
             Ok(()) => Err(PropertyError::not_judged(format!(
-                "the property had to fail, but has passed: {coverage}"
+                "the property had to fail, but has passed: {coverage}; try more cases, or harsher faults"
             ))),
             Err(error) if error.is_refuted => Ok(error),
             Err(error) => {

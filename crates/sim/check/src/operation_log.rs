@@ -146,7 +146,8 @@ impl OperationLog {
             members.push(Vec::with_capacity(counts[slots.clone()].iter().sum()));
         }
         self.visit_slots(&unpacked_slots, |index, slot| {
-            members[group_of_slot[slot]].push(u32::try_from(index).expect("a run has fewer operations than events"));
+            members[group_of_slot[slot]]
+                .push(u32::try_from(index).expect("a run has fewer operations than events"));
         });
 
         for (slots, indexes) in ranges.into_iter().zip(members) {

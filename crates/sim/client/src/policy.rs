@@ -225,6 +225,11 @@ impl Policy {
         }
     }
 
+    /// Gives each operation a connection of its own, however many that takes.
+    pub fn share_no_connection(&mut self) {
+        self.connections = Connections::Pooled(PoolLimits { size: u32::MAX, wait_ns: None, redials: None });
+    }
+
     /// How long an operation waits for a reply, in ns.
     pub fn reply_timeout_ns(&self) -> u64 {
         self.expiry.filter(|expiry| expiry.includes_sent).map_or(self.timeout_ns, |expiry| expiry.after_ns)

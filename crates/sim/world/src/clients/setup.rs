@@ -6,7 +6,7 @@ use std::sync::Arc;
 use rcsim_client::{
     ClientSetup, OperationPace, Policy, ReadFrom, Spread, WorkloadConfig, WorkloadKind, profile, profiles,
 };
-use rcsim_scenario::{ClientSpec, Pacing, ReadsFrom, Scenario, Workload};
+use rcsim_scenario::{ClientSpec, Pacing, Profile, ReadsFrom, Scenario, Workload};
 
 use crate::quantities::longest_latency_ns;
 
@@ -70,6 +70,16 @@ pub(super) fn client_setup(
 pub(crate) fn client_policy(spec: &ClientSpec) -> Policy {
     let known = profile(spec.profile.word()).unwrap_or(&profiles()[0]);
     let mut policy = known.policy.clone();
+    // A careful client lets its own WAIT end. Real libraries do not, so their profiles stay as they are.
+    if let (Profile::Plain, Some(wait)) = (spec.profile, spec.any_wait()) {
+        if wait.timeout.as_nanos() >= policy.timeout_ns {
+            policy.timeout_ns = policy.timeout_ns.saturating_add(wait.timeout.as_nanos());
+        }
+        // WAITAOF blocks its connection for up to a second, even in a healthy cluster.
+        if spec.wait_aof.is_some() {
+            policy.share_no_connection();
+        }
+    }
     if let Some(timeout) = spec.timeout {
         policy.set_timeout(timeout.as_nanos());
     }
