@@ -78,22 +78,27 @@ fn waitaof_protects_a_write_only_on_the_disks_that_it_has_counted() -> Result<()
 }
 
 #[test]
-fn a_client_gets_the_answers_to_its_own_waits() {
-    let unknown_outcomes = |client: ClientSpec| {
-        let mut sim = cluster(Version::Valkey91).client(client).build().expect("it is valid");
-        sim.run_for(Duration::from_secs(8));
-        sim.summary().clients.unknown
-    };
-    let timeout = Span::from_secs(2);
-    assert_eq!(
-        unknown_outcomes(ClientSpec { wait_aof: Some(WaitAof { replicas: 1, timeout }), ..writer() }),
-        0
-    );
+fn waitaof_delays_no_other_request() {
+    let wait_aof = Some(WaitAof { replicas: 1, timeout: Span::from_secs(2) });
+    let cluster = cluster(Version::Valkey91).client(ClientSpec { wait_aof, ..writer() });
+    let mut sim = cluster.build().expect("it is valid");
+    sim.run_for(Duration::from_secs(8));
+    let requests = sim.summary().clients;
+    assert!(requests.ok > 300 && requests.unknown == 0, "{requests:?}");
+}
 
-    // There is only one replica, so each WAIT lasts until its timeout.
-    let waiting = ClientSpec { wait: Some(Wait { replicas: 2, timeout }), concurrency: Some(1), ..writer() };
-    assert_eq!(unknown_outcomes(waiting.clone()), 0);
-    assert!(unknown_outcomes(ClientSpec { timeout: Some(Span::from_secs(1)), ..waiting }) > 0);
+#[test]
+fn a_client_outlasts_its_own_wait() {
+    let confirms = |timeout| {
+        // There is only one replica, so each WAIT lasts until its timeout, and then returns 1.
+        let wait = Some(Wait { replicas: 2, timeout: Span::from_millis(1_500) });
+        let client = ClientSpec { wait, timeout, concurrency: Some(1), ..writer() };
+        let cases = cases_of(cluster(Version::Redis70).client(client), timelines(&[Family::Slow], 0..=0));
+        Property::new(cases).cases(1).keeps_confirmed_writes(1).run()
+    };
+    confirms(None).expect("WAIT has confirmed writes");
+    let error = confirms(Some(Span::from_secs(1))).expect_err("the client gives up first");
+    assert!(error.to_string().contains("confirmed no write"), "{error}");
 }
 
 #[test]

@@ -133,10 +133,10 @@ impl Gateway {
 
     /// Makes sure that every node could move to a new port now, if any entry so far asks for that.
     pub(crate) fn offer_ports(&mut self) -> Result<(), String> {
-        while self.moves_nodes && self.simulation.world().offered_port_count() < self.members().count() {
+        while self.moves_nodes && self.members().count() > self.simulation.world_mut().offered_ports().len() {
             let opened = self.ports.open_further(Destination::Node(None), self.poll.registry());
             self.moves_nodes = opened.is_ok();
-            self.simulation.world_mut().offer_port(opened?);
+            self.simulation.world_mut().offered_ports().push_back(opened?);
         }
         Ok(())
     }

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::PathBuf;
 
-use rcsim_scenario::{CODES, Colour, check};
+use rcsim_scenario::{CODES, Colour, Vocabulary, check};
 
 use crate::vocabulary;
 
@@ -21,7 +21,8 @@ fn files() -> Vec<PathBuf> {
 fn answer(path: &PathBuf) -> String {
     let text = fs::read_to_string(path).expect("a broken file can be read");
     let name = path.file_name().and_then(|name| name.to_str()).expect("a file has a name");
-    let (scenario, diagnostics) = check(&text, name, &vocabulary(), &[]);
+    let without_hooks = Vocabulary { has_hooks: false, ..vocabulary() };
+    let (scenario, diagnostics) = check(&text, name, &without_hooks, &[]);
     assert_eq!(scenario.is_some(), !diagnostics.has_errors(), "{name}");
     diagnostics.render(Colour::Plain)
 }

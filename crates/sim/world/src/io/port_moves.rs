@@ -10,7 +10,7 @@ use rcsim_observe::Place;
 /// The client ports that nodes can move to, and those that they have left.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct PortMoves {
-    offered: VecDeque<u16>,
+    pub(crate) offered: VecDeque<u16>,
     /// The previous port of each node that has moved.
     last_given_up: LiteMap<Place, u16>,
     /// Ports that were given up, each with the node that had it last.
@@ -18,14 +18,6 @@ pub(crate) struct PortMoves {
 }
 
 impl PortMoves {
-    pub(crate) fn offer(&mut self, port: u16) {
-        self.offered.push_back(port);
-    }
-
-    pub(crate) fn offered_count(&self) -> usize {
-        self.offered.len()
-    }
-
     pub(crate) fn take_offered(&mut self) -> Option<u16> {
         self.offered.pop_front()
     }

@@ -10,6 +10,7 @@ mod start;
 mod tests;
 
 use std::collections::BTreeMap;
+use std::collections::VecDeque;
 use std::mem::take;
 use std::net::{IpAddr, SocketAddr};
 
@@ -396,14 +397,9 @@ impl World {
         self.io.directory.is_removed(place)
     }
 
-    /// Offers a client port to the next node that restarts with a new address.
-    pub fn offer_port(&mut self, port: u16) {
-        self.io.port_moves.offer(port);
-    }
-
-    /// The number of offered ports that no node has taken.
-    pub fn offered_port_count(&self) -> usize {
-        self.io.port_moves.offered_count()
+    /// The client ports that are on offer to the next nodes that restart with a new address.
+    pub fn offered_ports(&mut self) -> &mut VecDeque<u16> {
+        &mut self.io.port_moves.offered
     }
 }
 
