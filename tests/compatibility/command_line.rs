@@ -207,7 +207,7 @@ fn a_reader_of_json_reports_finds_all_that_it_knows() {
     }
 }
 
-fn assert_same_shape(old: &Value, new: &str, source: &str) {
+pub(crate) fn assert_same_shape(old: &Value, new: &str, source: &str) {
     let new: Value = serde_json::from_str(new).unwrap_or_else(|error| panic!("{source}: {error}: {new}"));
     let mut missing = Vec::new();
     compare(old, &new, source, &mut missing);

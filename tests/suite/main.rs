@@ -60,6 +60,8 @@ mod committed;
 mod compatibility_0_3;
 #[path = "../compatibility/0.6/library/mod.rs"]
 mod compatibility_0_6;
+#[path = "../compatibility/0.7/property.rs"]
+mod compatibility_0_7;
 mod conformance;
 mod crash_walk;
 mod determinism;

@@ -57,6 +57,8 @@ mod compatibility_0_5_class;
 mod compatibility_0_5_search;
 #[path = "../../../../tests/compatibility/0.6/stored.rs"]
 mod compatibility_0_6;
+#[path = "../../../../tests/compatibility/0.7/stored.rs"]
+mod compatibility_0_7;
 mod compose_projects;
 #[cfg(unix)]
 mod consistency;

@@ -1,0 +1,140 @@
+//! What release 0.7 has stored, used with this build. No test here depends on a seed giving the run that it gave then.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use serde_json::Value;
+
+use crate::binary::{empty_folder, free_path, object, path, rcsim};
+use crate::compatibility::assert_same_shape;
+
+fn stored(name: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/compatibility/0.7").join(name)
+}
+
+fn json_in(file: &Path) -> Value {
+    serde_json::from_str(&fs::read_to_string(file).expect("it exists")).expect("it is JSON")
+}
+
+fn files_in(folder: &Path) -> Vec<PathBuf> {
+    let entries = fs::read_dir(folder).expect("it is committed");
+    entries.map(|entry| entry.expect("it can be read").path()).filter(|path| path.is_file()).collect()
+}
+
+/// Copies a stored folder, because rcsim locks the folders that it reads.
+fn copy_of(name: &str) -> PathBuf {
+    let copy = empty_folder(&format!("{name}-0.7"));
+    let failures = copy.join("failures");
+    fs::create_dir(&failures).expect("a scratch folder");
+    for (from, to) in [(stored(name), &copy), (stored(name).join("failures"), &failures)] {
+        for file in files_in(&from) {
+            fs::copy(&file, to.join(file.file_name().expect("a file"))).expect("a scratch file");
+        }
+    }
+    copy
+}
+
+/// The command that repeats a finding names the folder of its report, so a merge changes it.
+fn is_shell_command(key: &str, value: &Value) -> bool {
+    key == "command" && value.as_str().is_some_and(|text| text.starts_with("rcsim "))
+}
+
+/// Requires every value of `old` in `new`, which may have further keys.
+fn assert_keeps(old: &Value, new: &Value, place: &str) {
+    match (old, new) {
+        (Value::Object(old), Value::Object(new)) => {
+            for (key, value) in old.iter().filter(|(key, value)| !is_shell_command(key, value)) {
+                let place = format!("{place}.{key}");
+                assert_keeps(value, new.get(key).unwrap_or_else(|| panic!("{place} is missing")), &place);
+            }
+        }
+        (Value::Array(old), Value::Array(new)) if old.len() == new.len() => {
+            for (index, (old, new)) in old.iter().zip(new).enumerate() {
+                assert_keeps(old, new, &format!("{place}[{index}]"));
+            }
+        }
+        _ => assert_eq!(new, old, "{place}"),
+    }
+}
+
+fn assert_keeps_parts(old: &Value, new: &Value, pointers: &[&str]) {
+    for pointer in pointers {
+        let [old, new] = [old, new].map(|report| report.pointer(pointer).expect(pointer));
+        assert_keeps(old, new, pointer);
+    }
+}
+
+#[test]
+fn saved_scenarios_and_findings_keep_all_their_keys() {
+    let mut files = vec![stored("keys.json"), stored("shrunk.json"), stored("sweep/scenario.json")];
+    files.extend(files_in(&stored("sweep/failures")));
+    files.extend(files_in(&stored("search/failures")));
+    assert_eq!(files.len(), 9);
+    for file in files {
+        let text = fs::read_to_string(&file).expect("it is committed");
+        let scenario =
+            rcsim_scenario::parse(&text, path(&file), &rcsim_runner::vocabulary()).expect("it is valid");
+        let new: Value = serde_json::from_str(&scenario.to_json()).expect("it is JSON");
+        let mut old = json_in(&file);
+        // The checksum is about the file, and no part of the scenario.
+        old.as_object_mut().expect("an object").remove("x-rcsim-checksum");
+        assert_keeps(&old, &new, path(&file));
+    }
+}
+
+#[test]
+fn a_scenario_with_a_checksum_is_replaced_only_while_it_is_unedited() {
+    let text = fs::read_to_string(stored("shrunk.json")).expect("it is committed");
+    let file = free_path("shrunk-0.7.json");
+    for (content, code) in [(text.clone(), 0), (text.replace("crash-1", "my-crash"), 2)] {
+        fs::write(&file, content).expect("a scratch file");
+        let ended = rcsim(&["plan", path(&stored("scenario.json")), "--out", path(&file)]);
+        assert_eq!(ended.code, code, "{}", ended.stderr);
+    }
+}
+
+/// Without persistence, a master that restarts before its failover loses its writes with any seed.
+#[test]
+#[ignore = "slow"]
+fn a_reader_of_causes_finds_all_that_it_knows() {
+    let ended = rcsim(&["run", path(&stored("shrunk.json")), "--format=json"]);
+    let new = &object(&ended)["answer"]["causes"];
+    assert!(new[0]["entries"][0].is_object(), "{new}");
+    assert_same_shape(&json_in(&stored("report.json"))["answer"]["causes"], &new.to_string(), "causes");
+}
+
+#[test]
+fn a_sweep_keeps_its_findings_and_its_figures() {
+    let whole = free_path("merged-sweep-0.7");
+    let new = object(&rcsim(&["merge", "--format=json", path(&copy_of("sweep")), "--out", path(&whole)]));
+    let old = json_in(&stored("sweep/summary.json"));
+    let parts = ["/version", "/profiles", "/done", "/exit", "/verdicts", "/findings", "/events", "/damage"];
+    assert_keeps_parts(&old, &new, &parts);
+    assert_keeps_parts(&old, &new, &["/judgement", "/coverage/situations"]);
+}
+
+#[test]
+fn a_comparison_keeps_its_figures() {
+    let part = free_path("comparison-0.7.jsonl");
+    fs::copy(stored("comparison.jsonl"), &part).expect("a scratch file");
+    let whole = free_path("merged-comparison-0.7.jsonl");
+    let new = object(&rcsim(&["merge", "--format=json", path(&part), "--out", path(&whole)]));
+    assert_keeps_parts(&json_in(&stored("comparison-table.json")), &new, &["/seeds", "/variants", "/best"]);
+}
+
+#[test]
+fn a_search_keeps_its_runs_and_its_accepted_findings() {
+    let part = copy_of("search");
+    let whole = free_path("merged-search-0.7");
+    let merge = ["merge", "--format=json", path(&part), "--out", path(&whole)];
+    let old = json_in(&stored("search-report.json"));
+    let parts = ["/exit", "/runs", "/runs_due", "/kinds", "/conditions", "/not_tried", "/findings"];
+    assert_keeps_parts(&old, &object(&rcsim(&merge)), &parts);
+
+    let file = stored("accepted.txt");
+    let accepted = object(&rcsim(&[&merge[..], &["--expect", path(&file), "--fail-on", "any"]].concat()));
+    assert_eq!(accepted["exit"], 0);
+    for finding in 0..4 {
+        assert_eq!(accepted["findings"][finding]["accepted"], true);
+    }
+}
