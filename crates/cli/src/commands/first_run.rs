@@ -16,11 +16,11 @@ const OPENING: &str = "rcsim simulates Redis Cluster. In this example, redis-cli
                        3 replicas, with a node timeout of 5 s, and a client reads and writes. Now a master is killed.";
 
 const NEXT_STEPS: [[&str; 2]; 6] = [
-    ["rcsim test -- pytest", "find failover bugs with your own tests, or any program"],
-    ["rcsim lab", "break a live cluster in your browser"],
-    ["rcsim learn", "learn how Redis Cluster works, lesson by lesson"],
     ["rcsim run -v", "see the full report of this run, with its set-up"],
-    ["rcsim list scenarios", "find other built-in scenarios to run"],
+    ["rcsim new failover", "write a scenario, and test it with many seeds"],
+    ["rcsim learn", "learn gossip and elections, lesson by lesson"],
+    ["rcsim lab", "break a live cluster in your browser"],
+    ["rcsim test -- pytest", "find failover bugs with your own tests, or any program"],
     ["rcsim --help", "see all commands"],
 ];
 

@@ -48,11 +48,13 @@ use values::{assignment, rule, seed, span, whole_seconds};
 
 const EXAMPLES: &str = "\
 Examples:
-  rcsim test -- pytest                             find failover bugs with the tests that you have
-  rcsim lab                                        break a live cluster in your browser
-  rcsim new node-timeout                           create a scenario from a template
-  rcsim run my.json --seed 7                       run a scenario; the seed repeats the run
-  rcsim lookup L4                                  explain a code from a report";
+  rcsim new failover                      write a scenario, failover.json
+  rcsim explore failover.json --seeds 20  test it with many seeds
+  rcsim run failover.json --seed 7        repeat the run of one seed
+  rcsim learn 5                           follow an election, step by step
+  rcsim lab                               break a live cluster in your browser
+  rcsim test -- pytest                    find failover bugs with the tests that you have
+  rcsim lookup L4                         explain a code from a report";
 
 const RUN_EXAMPLES: &str = "\
 Examples:
@@ -87,8 +89,9 @@ Exit codes: 0 passed; 1 an invariant or expectation was violated; 2 invalid argu
 `rcsim lookup 5` explains an exit code.";
 
 const ABOUT: &str = "\
-rcsim simulates Redis Cluster and Valkey in one process, with a virtual network, disks and clocks.
-It injects faults, checks what the cluster does, and explains why. The same seed gives the same run.
+rcsim simulates Redis Cluster and Valkey in one process, breaks the cluster, and tells you how long it
+was down, which writes were lost, and why. Use it to test failover under random faults, to repeat a bug
+from its seed, and to teach gossip and elections. Property tests in Rust use the crate `rcsim`.
 Without a command, it runs a demo: six nodes form a cluster, and one master crashes.";
 
 #[derive(Debug, Parser)]
@@ -131,7 +134,7 @@ pub(crate) enum CliCommand {
     /// Reduce a failing scenario to a small one that fails in the same way
     #[command(before_long_help = sweeps::SHRINK_EXAMPLES, after_help = sweeps::SHRINK_EXIT_CODES)]
     Shrink(ShrinkArguments),
-    /// Save a failing scenario as a regression test
+    /// Save a scenario that violates an invariant as a test that expects this violation
     Pin(PinArguments),
     /// Learn how Redis Cluster works, step by step
     #[command(before_long_help = questions::LEARN_EXAMPLES)]
@@ -151,10 +154,10 @@ pub(crate) enum CliCommand {
     /// Explain why a run failed, or why an event did or did not happen
     #[command(before_long_help = questions::EXPLAIN_EXAMPLES)]
     Explain(ExplainArguments),
-    /// Compare two runs: show where they diverge, and what follows from it
+    /// Show where two runs diverge; to choose between settings, use `compare`
     #[command(before_long_help = questions::DIFF_EXAMPLES)]
     Diff(DiffArguments),
-    /// Compare settings or versions by running the same seeds with each
+    /// Choose between settings or versions, by running the same seeds with each
     #[command(before_long_help = sweeps::COMPARE_EXAMPLES, after_help = sweeps::COMPARE_EXIT_CODES)]
     Compare(CompareArguments),
     /// Merge the results of `explore`, `test` or `compare` that were split with --shard
@@ -163,7 +166,7 @@ pub(crate) enum CliCommand {
     /// Create a scenario from a template
     #[command(before_long_help = NEW_EXAMPLES)]
     New(NewArguments),
-    /// Validate scenario files without running them
+    /// Find mistakes in scenario files without running them; `run` and `explore` test them
     Check(CheckArguments),
     /// Print the random faults that one seed picks, as a scenario
     Plan(PlanArguments),
@@ -173,7 +176,7 @@ pub(crate) enum CliCommand {
     /// Switch off a safeguard of the protocol, and show what breaks
     #[command(before_long_help = sweeps::ABLATE_EXAMPLES)]
     Ablate(AblateArguments),
-    /// Try every order of the steps of a failover election in a small cluster
+    /// Visit every state of an election in a small, fixed cluster
     #[command(before_long_help = model_check::EXAMPLES, after_help = model_check::EXIT_CODES)]
     ModelCheck(ModelCheckArguments),
     /// List the safeguards of the protocol, which can be switched off

@@ -226,7 +226,9 @@ fn lookup_prints_the_known_codes_and_fails_for_an_unknown_one() {
 
 #[test]
 fn help_begins_with_a_description_and_ends_with_the_exit_codes() {
-    let root = ["rcsim simulates Redis Cluster and Valkey", "Usage:", "Learn:", "Advanced:", "Examples:"];
+    let purposes = ["\n  run ", "\n  explore ", "\n  explain ", "\n  shrink ", "\n  learn ", "\n  test "];
+    let root =
+        [&["rcsim simulates Redis Cluster and Valkey", "Usage:"][..], &purposes, &["Examples:"]].concat();
     let run = ["Run a scenario", "Examples:", "Usage:"];
     for (arguments, parts) in [(["--help"].as_slice(), root.as_slice()), (&["run", "--help"], &run)] {
         let ended = rcsim(arguments);

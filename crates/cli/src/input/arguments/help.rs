@@ -20,13 +20,13 @@ const PIPE_WIDTH: usize = 100;
 
 /// Each group with its commands, in the order of the help.
 const GROUPS: [(&str, &[&str]); 7] = [
-    ("Test your code", &["test", "serve", "test-client"]),
-    ("Learn", &["learn", "lab", "grade"]),
-    ("Simulate", &["new", "run", "explain", "cli", "check"]),
-    ("Search", &["explore", "shrink", "compare", "diff", "model-check"]),
+    ("Test failover, and trace a failure from its seed", &["run", "explore", "explain", "shrink"]),
+    ("Learn gossip and elections", &["learn", "lab", "grade"]),
+    ("Check your own cluster", &["new", "check", "compare", "cli"]),
+    ("Test your own code", &["test", "serve", "test-client"]),
     ("Real clusters", &["doctor", "import"]),
     ("Reference", &["lookup", "list", "bugs", "rules", "schema"]),
-    ("Advanced", &["plan", "pin", "merge", "ablate", "bench", "completions", "man"]),
+    ("Advanced", &["diff", "plan", "pin", "merge", "model-check", "ablate", "bench", "completions", "man"]),
 ];
 
 const SUBCOMMAND_LAYOUT: &str = "{about}\n\n{before-help}{usage-heading} {usage}\n\n{all-args}{after-help}";

@@ -16,7 +16,9 @@ Examples:
   rcsim model-check                                   two candidates, three voters and one crash on Redis 7.0
   rcsim model-check --version valkey-9.1 --out found  keep the counterexamples as scenarios
   rcsim model-check --without one-vote-per-epoch      show why a safeguard is needed
-  rcsim model-check --voters 2 --crashes 2 --no-queued-output";
+  rcsim model-check --voters 2 --crashes 2 --no-queued-output
+
+For an election in your own scenario, use `rcsim explore --exhaustive`. To find mistakes in a file, use `rcsim check`.";
 
 pub(super) const EXIT_CODES: &str = "\
 Exit codes: 0 the search found nothing, or only known Redis bugs; 1 the search found a new violation; 2 usage \

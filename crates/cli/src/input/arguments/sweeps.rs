@@ -60,7 +60,9 @@ Examples:
   rcsim compare my.json --vary cluster-node-timeout=1s,2s,5s --html compared.html
   rcsim compare my.json --vary cluster.version=redis-8,valkey-9.1 --out results.jsonl   can be resumed later
   rcsim compare my.json --vary server=base/valkey-server,patched/valkey-server          compare two builds
-  rcsim compare my.json --vary server=model,redis-server                                check the model";
+  rcsim compare my.json --vary server=model,redis-server                                check the model
+
+To see where two single runs diverge, use `rcsim diff`.";
 
 pub(super) const COMPARE_EXIT_CODES: &str = "\
 Exit codes: 0 all runs finished, whether they passed or not; 2 invalid arguments or scenario;
@@ -189,7 +191,8 @@ pub(crate) struct ExploreArguments {
     /// Swarm testing: each seed uses a random subset of the scenario's random fault types
     #[arg(long, conflicts_with = "resume")]
     pub(crate) swarm: bool,
-    /// Instead of trying seeds, try the possible message orders of one election systematically
+    /// Instead of trying seeds, try the possible message orders of one election systematically. To visit every state of
+    /// a small, fixed cluster instead of running your scenario, use `rcsim model-check`
     #[arg(long, conflicts_with_all = ["seeds", "swarm", "shard", "resume", "words", "allow_exec", "port"])]
     pub(crate) exhaustive: bool,
     /// With --exhaustive: the maximum number of runs
