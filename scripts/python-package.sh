@@ -38,7 +38,7 @@ ruff check --config pyproject.toml "${python_files[@]}"
 ruff format --config pyproject.toml --check . "${python_files[@]}"
 mypy
 mypy ../../scripts/{client-suites,redis-suite} \
-  ../../scripts/{build_site,bugs-of-binaries,reader_cost,publish-crates,planted-bugs,measure-bulk,measure-link-memory,measure-programs,measure-search}.py
+  ../../scripts/{build_site,bugs-of-binaries,reader_cost,publish-crates,planted-bugs,measure-bulk,measure-link-memory,measure-programs,measure-search,measure-trust}.py
 mypy ../../scripts/doctor-incidents
 mypy ../../scripts/check-causes.py
 mypy ../../scripts/compare-profiles.py ../../scripts/compare-profiles/load.py
