@@ -1,4 +1,4 @@
-# For workflows of rcsim's users: docs/guides/continuous-integration.md.
+# For workflows of rcsim's users, once there is a release: packages/README.md.
 name: Set up rcsim
 description: Puts the rcsim command of this release on the PATH
 runs:

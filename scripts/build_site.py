@@ -5,7 +5,7 @@ Needs mdBook 0.5 (`cargo install mdbook`, or the conda-forge package `mdbook`). 
 hosted under any path.
 
 mdBook knows only the pages below one folder. So this script copies docs/, and adds a page under repository/ for each
-file outside of docs/ that a page links to.
+file outside of docs/ that a page links to. It writes the sidebar from the three tables of contents.
 """
 
 from __future__ import annotations
@@ -17,6 +17,7 @@ import re
 import shutil
 import subprocess
 import sys
+from collections.abc import Iterator
 from html.parser import HTMLParser
 from pathlib import Path
 from urllib.parse import unquote, urlsplit
@@ -24,6 +25,9 @@ from urllib.parse import unquote, urlsplit
 ROOT = Path(__file__).resolve().parent.parent
 TARGET = Path(os.environ.get("CARGO_TARGET_DIR", ROOT / "target")).resolve()
 LAB_PAGE = "live-lab"
+# The manual, the reference and the book for contributors.
+CONTENTS = ("docs/README.md", "docs/reference/README.md", "docs/internals/README.md")
+ENTRY = re.compile(r"(?P<indent> *)\* \[(?P<title>[^]]+)\]\((?P<target>[^)]+)\)")
 # These show how to crash real servers, whose maintainers must hear of it first.
 WITHHELD = ("upstream", "scripts/reproduce-bug")
 # Fenced blocks and code spans come first, so that a link inside them is left alone.
@@ -35,8 +39,6 @@ LANGUAGES = {".rs": "rust", ".py": "python", ".sh": "sh", ".json": "json", ".yam
 
 def staged_path(path: str) -> str:
     """Maps a path in the repository to its path in the source of the book."""
-    if path == "docs/SUMMARY.md":
-        return "contents.md"
     inside = path.removeprefix("docs/") if path.startswith("docs/") else f"repository/{path}"
     if (ROOT / path).is_dir():
         return f"{inside}/files.md"
@@ -75,18 +77,44 @@ def relink(path: str, text: str, linked: list[str]) -> str:
     return SITE_ONLY.sub(r"\1", CODE_OR_LINK.sub(replace, text))
 
 
+def title_of(path: str) -> str:
+    """Returns the first heading of a page."""
+    return markdown_of(path).splitlines()[0].removeprefix("# ")
+
+
+def entries_of(contents: str) -> Iterator[tuple[int, str, str | None]]:
+    """Yields the depth, the title and the page of each line that a table of contents has in the sidebar."""
+    yield 0, title_of(contents), contents
+    for line in markdown_of(contents).splitlines():
+        if line.startswith("## "):
+            yield 1, line.removeprefix("## "), None
+        elif entry := ENTRY.match(line):
+            depth = 2 + len(entry["indent"]) // 2
+            path = posixpath.normpath(posixpath.join(posixpath.dirname(contents), entry["target"]))
+            yield depth, entry["title"], path
+            # The rule book and the decisions list their numbered pages themselves.
+            if path.endswith("/README.md"):
+                for page in sorted((ROOT / path).parent.glob("[0-9]*.md")):
+                    numbered = page.relative_to(ROOT).as_posix()
+                    yield depth + 1, title_of(numbered), numbered
+
+
 def stage(book: Path) -> None:
-    """Writes the source of the book: the pages of SUMMARY.md, and all files that they link to."""
+    """Writes the source of the book: the pages of the tables of contents, and all files that they link to."""
     shutil.rmtree(book, ignore_errors=True)
     (book / "src").mkdir(parents=True)
     for name in ["book.toml", "site.css"]:
         shutil.copy(ROOT / "docs" / name, book)
-    listed: list[str] = []
-    summary = relink("docs/SUMMARY.md", markdown_of("docs/SUMMARY.md"), listed)
+    entries = [entry for contents in CONTENTS for entry in entries_of(contents)]
+    listed = [path for _, _, path in entries if path]
+    summary = "# Contents\n\n"
+    for depth, title, page in entries:
+        summary += f"{'  ' * depth}- [{title}]({staged_path(page) if page else ''})\n"
     pages = {page.relative_to(ROOT).as_posix() for page in (ROOT / "docs").rglob("*.md")}
-    if missing := sorted(pages - {"docs/SUMMARY.md", *listed}):
-        sys.exit(f"error: add these pages to docs/SUMMARY.md: {', '.join(missing)}")
-    pending = [*listed, "docs/SUMMARY.md"]
+    if missing := sorted(pages - set(listed)):
+        sys.exit(f"error: list these pages in one of {', '.join(CONTENTS)}: {', '.join(missing)}")
+    # Backwards, so that a table of contents is read first, and its broken link gets the error.
+    pending = listed[::-1]
     done: set[str] = set()
     while pending:
         path = pending.pop()
@@ -100,8 +128,8 @@ def stage(book: Path) -> None:
         else:
             text = markdown_of(path)
             destination.write_text(relink(path, text, pending) if path.endswith(".md") else text, encoding="utf-8")
-    files = sorted(path for path in done - {"docs/SUMMARY.md", *listed} if staged_path(path).endswith(".md"))
-    summary += "- [All pages](contents.md)\n- [Files that the manual links to]()\n"
+    files = sorted(path for path in done - set(listed) if staged_path(path).endswith(".md"))
+    summary += "- [Files that the manual links to]()\n"
     summary += "".join(f"  - [`{path}`]({staged_path(path)})\n" for path in files)
     # A placeholder gives the lab its entry in the sidebar. The lab then replaces the generated page.
     summary += f"\n---\n\n[Open the lab]({LAB_PAGE}.md)\n"

@@ -130,7 +130,7 @@ packages() (
 tokio() (
   cd crates/tokio
   on_windows "$(sed -n 's/.*"executable":"\([^"]*suite-[^"]*\)".*/\1/p' "$work/build.json")" --include-ignored \
-    repetition:: bug_of_the_readme its_finding_repeats --skip two_hundred
+    repetition:: double_payment its_finding_repeats --skip two_hundred
 )
 
 fingerprints() {

@@ -31,6 +31,6 @@ jobs:
       - name: Cases of rcsim-tokio repeat and shrink
         run: >-
           cargo test --locked -p rcsim-tokio --test suite -- --include-ignored
-          repetition:: bug_of_the_readme its_finding_repeats --skip two_hundred
+          repetition:: double_payment its_finding_repeats --skip two_hundred
       - if: runner.os == 'Windows'
         run: python -m pip install pytest && PATH=$PWD/target/release:$PATH python -m pytest tests/windows

@@ -1,10 +1,10 @@
 //! Two workers compete for a lock through a failover: in virtual time, and through `rcsim-gateway` in real time. Then the
-//! test of the README makes its search.
+//! test of a payment makes its search.
 
 #![expect(clippy::disallowed_types, reason = "a benchmark measures real time")]
 
-#[path = "../tests/suite/guide/readme.rs"]
-mod readme;
+#[path = "../tests/suite/guide/double_payment.rs"]
+mod double_payment;
 
 use std::rc::Rc;
 use std::time::Instant;
@@ -82,7 +82,7 @@ fn main() -> Result {
         slow / fast
     );
     let start = Instant::now();
-    readme::a_payment_counts_once().err().ok_or("the README's test has passed")?;
-    println!("the README     {:7.3} s for its search", start.elapsed().as_secs_f64());
+    double_payment::a_payment_counts_once().err().ok_or("the double payment has passed")?;
+    println!("the payment    {:7.3} s for its search", start.elapsed().as_secs_f64());
     Ok(())
 }

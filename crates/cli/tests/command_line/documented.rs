@@ -14,19 +14,15 @@ fn blocks(page: &str) -> Vec<(&str, &str)> {
     fenced.filter_map(|block| block.split_once('\n')).collect()
 }
 
-/// Runs all commands of a page. `keep` is the index of the JSON block that the page saves as `my.json`.
-fn follow(page: &str, keep: Option<usize>) {
+/// Runs all commands of a page. `saved` is the name under which the page saves its first JSON block.
+fn follow(page: &str, mut saved: Option<&str>) {
     let folder = empty_folder(&format!("follow-{}", page.replace(['/', '.'], "-")));
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(page);
     let text = fs::read_to_string(path).expect("the page is there");
     let mut followed = 0;
-    let mut scenarios = 0;
     for (language, block) in blocks(&text) {
-        if language == "json" {
-            if keep == Some(scenarios) {
-                fs::write(folder.join("my.json"), block).expect("a scratch file");
-            }
-            scenarios += 1;
+        if let Some(name) = saved.take_if(|_| language == "json") {
+            fs::write(folder.join(name), block).expect("a scratch file");
         }
         let is_command = |line: &&str| line.starts_with("rcsim ") && language == "text";
         for line in block.lines().filter(is_command) {
@@ -60,7 +56,7 @@ fn run(line: &str, folder: &Path) -> CommandOutput {
 #[test]
 #[ignore = "slow"]
 fn the_first_steps_of_the_readme_run_as_they_stand() {
-    follow("README.md", Some(0));
+    follow("README.md", Some("chaos.json"));
 }
 
 #[test]

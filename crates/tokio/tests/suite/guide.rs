@@ -1,8 +1,8 @@
-//! The tests of the README and the guide, with their broken twins.
+//! The tests of the guide, with their broken twins.
 
+mod double_payment;
 mod lock;
 mod payment;
-mod readme;
 mod rolling_restart;
 
 use crate::{assert_fails, pasted, role, run};
@@ -12,19 +12,18 @@ use crate::{assert_fails, pasted, role, run};
 fn the_pages_show_these_tests() {
     let read =
         |path: &str| std::fs::read_to_string(format!("{}/{path}", env!("CARGO_MANIFEST_DIR"))).expect(path);
-    let guide = "../../docs/guides/rust-code.md";
-    for (name, page) in [("readme", "../../README.md"), ("lock", guide), ("payment", guide)] {
+    let page = "../../docs/guides/rust-code.md";
+    for name in ["lock", "payment"] {
         let code = read(&format!("tests/suite/guide/{name}.rs")).replace("pub(crate) ", "#[test]\n");
         let (_, code) = code.split_once("\n\n").expect("it has a header");
         assert!(read(page).contains(&format!("```rust\n{code}```")), "{page} should show:\n{code}");
-        assert!(page == guide || code.lines().count() <= 35);
     }
 }
 
 #[test]
 #[ignore = "slow"]
-fn the_search_finds_the_bug_of_the_readme_and_passes_its_twin() -> rcsim_tokio::Result {
-    let result = readme::a_payment_counts_once();
+fn the_search_finds_the_double_payment_and_passes_its_twin() -> rcsim_tokio::Result {
+    let result = double_payment::a_payment_counts_once();
     if role().is_some() {
         return result;
     }
@@ -41,7 +40,7 @@ fn the_search_finds_the_bug_of_the_readme_and_passes_its_twin() -> rcsim_tokio::
     assert_eq!(replay(), replay());
     let parts = [
         "\nwrong result: ",
-        "the balance is wrong (readme.rs:",
+        "the balance is wrong (double_payment.rs:",
         "the reply is lost after INCRBY wallet:*",
         "\ndepends on a write",
     ];

@@ -1,4 +1,7 @@
 //! The answer as JSON. Its keys and words are documented, and never change.
+//!
+//! This crate writes the JSON, and not the command, because both formats are made from one list of sections. A new warning
+//! therefore reaches the JSON without a second change, and the types for nodes, sections and instructions stay private.
 
 use serde_json::{Value, json};
 

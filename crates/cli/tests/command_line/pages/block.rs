@@ -38,7 +38,9 @@ impl Block {
             return Ok(self.body.clone());
         };
         let text = fs::read_to_string(repository().join(path));
-        self.excerpt(&text.map_err(|error| format!("cannot read {path}: {error}"))?)
+        let text = text.map_err(|error| format!("cannot read {path}: {error}"))?;
+        // The tiers are ours. With this attribute, a reader's `cargo test` would check nothing.
+        self.excerpt(&text.replace("#[ignore = \"slow\"]\n", ""))
     }
 
     /// The lines of `text` that the `show` directive selects.

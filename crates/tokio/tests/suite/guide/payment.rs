@@ -1,4 +1,4 @@
-//! The guide's search: the corrected twin of the README's test.
+//! The guide's search: the corrected twin of `double_payment`.
 
 use rcsim_tokio::prelude::*;
 use redis::{RedisResult, aio::ConnectionLike, cmd};

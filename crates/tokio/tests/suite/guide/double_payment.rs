@@ -1,4 +1,4 @@
-//! The test of the README.
+//! The broken twin of the guide's search: a payment that can count twice.
 
 use rcsim_tokio::prelude::*;
 use redis::{AsyncCommands, RedisResult};
