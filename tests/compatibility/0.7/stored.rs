@@ -138,3 +138,13 @@ fn a_search_keeps_its_runs_and_its_accepted_findings() {
         assert_eq!(accepted["findings"][finding]["accepted"], true);
     }
 }
+
+/// In a real cluster of Valkey 9.1, a stopped replica has keys that its master lacks.
+#[test]
+fn the_output_of_the_collect_script_still_shows_a_loss_and_its_copy() {
+    let report = object(&rcsim(&["doctor", "--format=json", path(&stored("collected.txt"))]));
+    let cluster = &report["clusters"][0];
+    assert_eq!(cluster["nodes"].as_array().map(Vec::len), Some(6));
+    assert_eq!(cluster["loss"]["answer"], "yes");
+    assert_eq!(cluster["loss"]["copies"], serde_json::json!(["n-8226"]));
+}
