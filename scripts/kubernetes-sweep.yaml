@@ -4,7 +4,7 @@
 #   kubectl wait --for=condition=complete --timeout=24h job/rcsim-sweep
 #   rcsim merge /mnt/sweep/part-* --out /mnt/sweep/whole      where the volume is mounted
 #
-# To be replaced: the image's address (docs/start/install.md), and the claim of the volume (ReadWriteMany).
+# To be replaced: the image's address (packages/README.md), and the claim of the volume (ReadWriteMany).
 # A pod that is started again goes on where the last one stopped. If the volume has a sweep with another scenario or
 # other seeds, the pods fail.
 apiVersion: batch/v1

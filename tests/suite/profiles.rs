@@ -11,7 +11,7 @@ use crate::committed::parse;
 use crate::repository::read;
 
 const MEASURED: &str = "tests/data/reference/client_libraries.csv";
-/// The profiles and faults that miss the limits; `docs/internals/evaluation.md` has their figures.
+/// The profiles and faults that miss the limits; `scripts/measure-trust.py RCSIM profiles` prints their figures.
 const MISSES: [(&str, &str); 2] = [("jedis", "partition"), ("jedis", "power loss")];
 
 /// The profile, the fault, the rate and the node timeout in seconds.
