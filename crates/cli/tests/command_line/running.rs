@@ -86,7 +86,7 @@ fn without_arguments_a_short_introduction_begins_at_the_crash_and_ends_with_next
     assert!(lines[4].contains("redis-node-1 is killed"), "{text}");
     assert!(text.contains("wins the election") && text.contains("verdict: passed (exit code 0)"), "{text}");
     let (_, next_steps) = text.split_once("what to try next\n").expect("the last section");
-    assert!(next_steps.starts_with("  rcsim test -- "), "{text}");
+    assert!(next_steps.contains("  rcsim new failover ") && next_steps.contains("  rcsim learn "), "{text}");
     assert!(next_steps.lines().all(|line| line.starts_with("  rcsim ")), "{text}");
 }
 

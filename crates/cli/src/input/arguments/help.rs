@@ -110,7 +110,10 @@ fn examples(text: &str, width: usize) -> String {
             comment.map(|comment| wrap(&format!("  # {comment}"), width - 1, "  # ")).unwrap_or_default();
         [comment, command_lines(command, "  ", width - 1), vec![String::new()]].concat()
     };
-    text.lines().flat_map(lines).collect::<Vec<_>>().join("\n").trim_end().to_owned()
+    let mut lines: Vec<String> = text.lines().flat_map(lines).collect();
+    // An example ends with an empty line, and a remark after it begins with one.
+    lines.dedup();
+    lines.join("\n").trim_end().to_owned()
 }
 
 /// clap lists all commands under one heading, so the groups are written into the layout as text.
