@@ -115,9 +115,10 @@ fn a_sweep_keeps_its_findings_and_its_figures() {
 
 #[test]
 fn a_comparison_keeps_its_figures() {
-    let part = free_path("comparison-0.7.jsonl");
+    let folder = empty_folder("comparison-0.7");
+    let part = folder.join("part.jsonl");
     fs::copy(stored("comparison.jsonl"), &part).expect("a scratch file");
-    let whole = free_path("merged-comparison-0.7.jsonl");
+    let whole = folder.join("whole.jsonl");
     let new = object(&rcsim(&["merge", "--format=json", path(&part), "--out", path(&whole)]));
     assert_keeps_parts(&json_in(&stored("comparison-table.json")), &new, &["/seeds", "/variants", "/best"]);
 }
