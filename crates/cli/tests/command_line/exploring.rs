@@ -249,6 +249,16 @@ fn shards_are_joined_to_the_same_bytes_as_a_sweep_of_one_piece() {
 }
 
 #[test]
+fn the_page_of_a_sweep_that_lost_writes_does_not_call_its_end_undamaged() {
+    let page = scratch("lossy.html");
+    let scenario = "library/isolated-master-with-clients";
+    let ended = rcsim(&["explore", scenario, "--seeds", "1", "--html", path(&page)]);
+    let html = fs::read_to_string(&page).expect(&ended.stderr);
+    assert!(html.contains("<dt class=\"warn\">at the end</dt>") && !html.contains("-v shows"), "{html}");
+    assert!(html.contains(&format!("rcsim run --html seed-1.html {scenario} --seed 1")), "{html}");
+}
+
+#[test]
 fn a_sweep_has_the_same_page_when_it_is_made_resumed_or_merged() {
     let folder = free_path("paged");
     let merged = free_path("paged-again");

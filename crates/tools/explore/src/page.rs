@@ -7,6 +7,7 @@ use rcsim_protocol::SharedSort;
 use rcsim_protocol::phrases::with_commas;
 use rcsim_report::answer::AnswerRow;
 use rcsim_report::markup::{document, text};
+use rcsim_report::time::stamp;
 use rcsim_report::{Plain, Style, rounded};
 use rcsim_runner::Servers;
 
@@ -16,6 +17,7 @@ use crate::outcome::Weight;
 use crate::spread::Spread;
 use crate::sweep::{Swept, outcome_and_summary};
 use crate::sweep_definition::SweepDefinition;
+use crate::tally::Tally;
 use histogram::{Unit, histogram};
 
 /// The style sheet of the page.
@@ -47,7 +49,7 @@ pub fn page(
             "<section>\n<h2 class=\"{}\">{}</h2>\n{}</section>\n",
             class(style),
             text(&verdict),
-            answer(&crate::answer::rows(&swept.tally))
+            answer(&summary(&swept.tally))
         ),
         findings(&report),
         figures(&report, servers),
@@ -55,6 +57,18 @@ pub fn page(
         format!("<p>To repeat or resume the sweep: {}</p>\n", code(&about.again)),
     ];
     document(&format!("{} – rcsim explore", description.scenario.name), PAGE_STYLE, &sections.concat())
+}
+
+/// The rows of the sweep. That about the end judges only the cluster, but the page also shows the keys that are missing then.
+fn summary(tally: &Tally) -> Vec<AnswerRow> {
+    let mut rows = crate::answer::rows(tally);
+    let has_losses = tally.damage.lost_writes.sum() > 0 || tally.damage.lost_keys.sum() > 0;
+    for row in &mut rows {
+        if has_losses && row.label == "at the end" && row.style == Style::Good {
+            *row = AnswerRow::new(row.label, Style::Doubt, "no damage found other than the losses above");
+        }
+    }
+    rows
 }
 
 fn answer(rows: &[AnswerRow]) -> String {
@@ -117,7 +131,7 @@ fn worst_run(figure: &Figure<'_>, report: &SweepReport<'_>, servers: Option<&Ser
         Unit::Millis => rounded(value.saturating_mul(1_000_000)),
         Unit::Count => with_commas(value),
     });
-    let command = code(&(report.about.command)(seed));
+    let command = commands(report, seed);
     Some(format!("<p><b>The worst run, seed {seed}:</b> {}</p>\n<p>{command}</p>\n", text(&told)))
 }
 
@@ -136,7 +150,7 @@ fn repeated(
     let mut rows = Vec::new();
     let outcome = outcome_and_summary(&scenario, &options, servers, &|| true, &mut |run| {
         let run = &run.summary;
-        rows = rcsim_report::answer::rows(run, false);
+        rows = rcsim_report::answer::rows(run, true);
     });
     let is_same = (figure.of_run)(outcome.ok()??.damage) == Some(value);
     rows.iter().find(|row| is_same && row.label == figure.label).map(|row| row.lines.join(" · "))
@@ -153,13 +167,15 @@ fn findings(report: &SweepReport<'_>) -> String {
         };
         let known = signature.weakness().map(|name| format!("; the known weakness W-{name} of real servers"));
         format!(
-            "<li><b class=\"{}\">{} {}</b> <span class=\"note\">({effect}{})</span><br>{}<br>{}</li>\n",
+            "<li><b class=\"{}\">{} {}</b> <span class=\"note\">({effect}{})</span><br>seed {} at {}: {}<br>{}</li>\n",
             class(style),
             text(&signature.id),
             in_seeds(group.runs),
             text(&known.unwrap_or_default()),
+            group.runs.first_seed,
+            stamp(group.at_ns, 1),
             text(group.example.lines().next().unwrap_or_default()),
-            code(&(report.about.command)(group.runs.first_seed))
+            commands(report, group.runs.first_seed)
         )
     });
     listing("Findings", items.collect())
@@ -178,6 +194,15 @@ fn judged(report: &SweepReport<'_>) -> String {
 fn listing(title: &str, items: String) -> String {
     let list = if items.is_empty() { "<p>None.</p>".to_owned() } else { format!("<ul>\n{items}</ul>") };
     format!("<section>\n<h2>{title}</h2>\n{list}\n</section>\n")
+}
+
+/// The command that repeats a run, and the one that writes its replay. A run that cannot be repeated has only a remark.
+fn commands(report: &SweepReport<'_>, seed: u64) -> String {
+    let command = (report.about.command)(seed);
+    let Some(arguments) = command.strip_prefix("rcsim run ") else { return code(&command) };
+    // The option comes first, because the arguments may end with a program's own.
+    let replay = format!("rcsim run --html seed-{seed}.html {arguments}");
+    format!("Its report: {}<br>Its replay, as a page: {}", code(&command), code(&replay))
 }
 
 fn code(command: &str) -> String {
@@ -214,6 +239,8 @@ mod tests {
             "The worst run, seed 5:</b> 3,000</p>",
             "S1 in 3 runs (first seed: 3)</b>",
             "the known weakness W-EL-05",
+            "<br>seed 3 at T+",
+            "<code>rcsim run --html seed-3.html &lt;x&gt; --seed 3</code>",
             "all were judged in 3 of 3 runs",
         ] {
             assert!(html.contains(told), "{told} is in\n{html}");
