@@ -170,5 +170,42 @@ fn what_is_no_lesson_is_refused_with_what_is_one() {
     let ended = rcsim(&["learn", "99"]);
     assert_eq!((ended.code, ended.stderr.contains("the lessons are 1 to 15")), (2, true), "{}", ended.stderr);
     let ended = rcsim(&["learn", "lessons/hello"]);
-    assert_eq!((ended.code, ended.stderr.contains("has no lesson steps")), (2, true), "{}", ended.stderr);
+    let hint = "is an example, and has no lesson steps; run it with `rcsim run lessons/hello`";
+    assert_eq!((ended.code, ended.stderr.contains(hint)), (2, true), "{}", ended.stderr);
+}
+
+/// Asserts that a lesson prints these texts in this order, wherever its lines end.
+fn assert_told_in_order(arguments: &[&str], texts: &[&str]) {
+    let lesson = rcsim_reading("", arguments).stdout;
+    let words = lesson.split_whitespace().collect::<Vec<_>>().join(" ");
+    let places: Vec<Option<usize>> = texts.iter().map(|text| words.find(text)).collect();
+    assert!(places[0].is_some() && places.is_sorted(), "{texts:?} are first at {places:?} of\n{lesson}");
+}
+
+#[test]
+fn the_lesson_on_elections_shows_a_vote_that_survives_a_restart_and_a_refusal() {
+    let texts = [
+        "The mark ! stands for a fault",
+        "! n1 is killed",
+        "offset counts",
+        "its replication offset is",
+        "n2 10 2 10",
+        "n2 is restarted",
+        "n2 n3 refuse to vote for n4",
+        "the voter has already voted in epoch 10",
+    ];
+    assert_told_in_order(&["learn", "5"], &texts);
+}
+
+#[test]
+fn a_step_that_waits_for_gossip_opens_its_message() {
+    assert_told_in_order(&["learn", "2"], &["4 of 5", "from n4 to n6: sender n4", "effect n6 learns of e1"]);
+    let reports = ["running masters: n2, n3, n4 and n5", "n3 hears from n5", "n3 hears from n4"];
+    assert_told_in_order(&["learn", "4", "--format", "markdown"], &reports);
+}
+
+#[test]
+fn the_news_of_a_new_node_is_not_mixed_with_what_that_node_learns() {
+    let lesson = rcsim(&["learn", "2", "--set", "cluster.masters=8", "--set", "cluster.replicas=0"]).stdout;
+    assert!(lesson.contains("learns of e1") && !lesson.contains("now belong to"), "{lesson}");
 }

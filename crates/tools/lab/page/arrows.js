@@ -30,12 +30,18 @@ export function drawArrow(parent, start, end, mark, head = 9, bend = start) {
  * @param {number} from
  * @param {number} to
  * @param {string} mark
+ * @returns {Point[]} points along it, close enough to each other that no label fits between them
  */
 export function joinNodes(parent, layout, from, to, mark) {
   const { points, radius } = layout;
   const bend = clearestBend(layout, points[from], points[to]);
   const [start, end] = [towards(points[from], bend, radius), towards(points[to], bend, radius * 1.1)];
   drawArrow(parent, start, end, mark, Math.max(6, radius / 2), bend).dataset.way = `${from} ${to}`;
+  const count = Math.ceil(distance(start, end) / 10);
+  return Array.from({ length: count + 1 }, (_, index) => {
+    const between = (/** @type {Point} */ a, /** @type {Point} */ b) => towards(a, b, (distance(a, b) * index) / count);
+    return between(between(start, bend), between(bend, end));
+  });
 }
 
 /** @param {import("./layout.js").Layout} layout @param {Point} a @param {Point} b */

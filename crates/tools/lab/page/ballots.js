@@ -49,25 +49,41 @@ export function electionEpochOf([sent, , from, to, kind], history) {
 }
 
 /**
- * @param {{ arrows: Element, labels: Element }} layers
+ * Draws an arrow for each vote that was counted, and keeps later labels off it.
+ * @param {Element} parent
+ * @param {import("./room.js").Room} room
+ * @param {Ballot[]} ballots
+ */
+export function drawCountedVotes(parent, room, ballots) {
+  // The arrows keep a distance from the nodes, whose epoch tags would cover their heads.
+  const layout = { ...room.layout, radius: room.layout.radius * 1.25 };
+  const counted = ballots.filter(({ kind }) => kind === "counted");
+  const points = counted.flatMap(({ voter, candidate }) => joinNodes(parent, layout, voter, candidate, "ballot"));
+  // Many arrows would leave no room for any label.
+  if (counted.length <= LABELLED) room.taken.push(...points.map((point) => ({ ...point, width: 2, height: 2 })));
+}
+
+/**
+ * Writes each master's answers beside it.
+ * @param {Element} labels
  * @param {import("./room.js").Room} room
  * @param {Ballot[]} ballots
  * @param {string[]} names
  */
-export function drawBallots({ arrows, labels }, room, ballots, names) {
+export function drawAnswers(labels, room, ballots, names) {
   /** @type {Map<number, Ballot[]>} */
   const answers = new Map();
-  // The arrows keep a distance from the nodes, whose epoch tags would cover their heads.
-  const layout = { ...room.layout, radius: room.layout.radius * 1.25 };
   for (const ballot of ballots) {
-    if (ballot.kind === "counted") joinNodes(arrows, layout, ballot.voter, ballot.candidate, "ballot");
-    else answers.set(ballot.voter, [...(answers.get(ballot.voter) ?? []), ballot]);
+    if (ballot.kind !== "counted") answers.set(ballot.voter, [...(answers.get(ballot.voter) ?? []), ballot]);
   }
   if (answers.size > LABELLED) return;
   for (const [voter, own] of answers) {
     const short = own.map(({ kind, candidate }, index) => `${index ? "then" : names[voter]} ${kind === "granted" ? "voted for" : "refused"} ${names[candidate]}`);
     const full = own.flatMap(({ epoch, why }, index) => (why ? [`${short[index]}:`, ...wrapped(why)] : [short[index], `in epoch ${epoch}`]));
     // A small stage may have room only for the answers themselves.
-    if (!room.labelNodes(labels, [voter], full, "")) room.labelNodes(labels, [voter], short, "");
+    const narrowest = short.flatMap((line) => line.split(/ (?=voted|refused)/));
+    for (const lines of [full, short, narrowest]) {
+      if (room.labelNodes(labels, [voter], lines, "")) break;
+    }
   }
 }

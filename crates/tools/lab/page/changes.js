@@ -3,8 +3,9 @@
 
 import { addButton, add, byId, clock, lasting } from "lab/dom.js";
 import { notify, report } from "lab/notice.js";
-import { changeSetting, idleActs, timeOfAct, timeoutOf, versionOf, whyIdle, wordsOf } from "lab/plan.js";
+import { allows, allowsSetting, changeSetting, idleActs, timeOfAct, timeoutOf, versionOf, whyIdle, wordsOf } from "lab/plan.js";
 import { isRecorded } from "lab/recorded-page.js";
+import { whyNothingIsLost } from "lab/sides.js";
 
 /** @typedef {import("./types.js").Entry} Entry */
 /** @typedef {import("./types.js").Plan} Plan */
@@ -71,9 +72,10 @@ export class Changes {
   async act(entry, refuse) {
     // Behind everything that belongs to this moment.
     const at = Math.floor(this.screen.time.ms) + 1;
-    notify(`${clock(at)}: ${wordsOf(entry)}`);
     if (!(await this.change((plan) => plan.acts.push({ at: `${at}ms`, ...entry }), undefined, refuse))) return false;
-    const { plan, run } = this.screen.stage;
+    const { plan, run, history } = this.screen.stage;
+    const remark = entry.partition && !plan.scenario.exercise ? whyNothingIsLost(run, history, at) : "";
+    notify(`${clock(at)}: ${wordsOf(entry)}${remark && `\n${remark}`}`);
     if (entry.cli) this.screen.views.showTerminal();
     if (idleActs(plan, run).includes(plan.acts.length - 1)) notify(`This has no effect: ${wordsOf(entry)}. ${whyIdle(entry)}`);
     return true;
@@ -155,9 +157,12 @@ export class Changes {
     /** @type {HTMLButtonElement} */ (byId("undo")).disabled = !before.length;
     /** @type {HTMLInputElement} */ (byId("timeout")).value = String(timeoutOf(plan));
     byId("timeout-now").textContent = lasting(timeoutOf(plan));
+    byId("timeout").hidden = byId("timeout-label").hidden = !allowsSetting(plan, "cluster-node-timeout");
+    byId("server").hidden = !allows(plan);
+    byId("operate").hidden = !allows(plan, "partition");
     byId("seed").textContent = `seed ${plan.seed}`;
     /** @type {HTMLSelectElement} */ (byId("server")).value = versionOf(plan);
-    byId("hint").textContent = diagnosis || plan.acts.length || plan.scenario.timeline?.length ? "" : "Click a node to break it.";
+    byId("hint").textContent = diagnosis || plan.scenario.exercise || plan.acts.length || plan.scenario.timeline?.length ? "" : "Click a node to break it.";
     this.drawTabs();
   }
 

@@ -15,11 +15,14 @@ import { listenForKeys } from "lab/keys.js";
 export function listen(parts) {
   const { screen, lecture } = parts;
   const { time } = screen;
-  const forth = () => (lecture.isOn ? lecture.next() : time.step(1));
-  const back = () => (lecture.isOn ? lecture.back() : time.step(-1));
+  // A lesson hides the controls of time, so their keys lead through the lesson instead.
+  const isGuided = () => screen.branches.lesson?.hasControls === false;
+  const forth = () => (lecture.isOn || isGuided() ? lecture.next() : time.step(1));
+  const back = () => (lecture.isOn || isGuided() ? lecture.back() : time.step(-1));
+  const space = () => (isGuided() ? forth() : time.toggle());
   listenToButtons(screen);
   const hasKeys = /** @type {HTMLInputElement} */ (byId("keys"));
-  listenForKeys({ ...keysOf(parts), ArrowRight: forth, ArrowLeft: back }, () => hasKeys.checked);
+  listenForKeys({ ...keysOf(parts), " ": space, ArrowRight: forth, ArrowLeft: back }, () => hasKeys.checked);
   // The keys of a presenter's remote. On any other page they scroll, so they have a meaning only in a lecture.
   listenForKeys({ PageDown: forth, PageUp: back, ArrowDown: forth, ArrowUp: back }, () => lecture.isOn);
 }
@@ -40,7 +43,6 @@ function listenToButtons(screen) {
 /** @param {Parts} parts */
 function keysOf({ screen, changes, questions, lecture }) {
   return {
-    " ": () => screen.time.toggle(),
     m: () => void screen.stepMessage(1),
     M: () => void screen.stepMessage(-1),
     w: () => questions.askNow(),

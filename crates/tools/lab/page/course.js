@@ -5,20 +5,27 @@ import { ask } from "lab/engine.js";
 import { Lesson } from "lab/lesson.js";
 import { report } from "lab/notice.js";
 import { isChanged, planOf, restoredPlan } from "lab/plan.js";
+import { isFinished, keepAnswers } from "lab/progress.js";
 import { inputOf } from "lab/runs.js";
 
 /** @typedef {import("./types.js").Plan} Plan */
 /** @typedef {import("./screen.js").Screen} Screen */
 
 export class Course {
-  /** @param {Screen} screen */
-  constructor(screen) {
+  /**
+   * @param {Screen} screen
+   * @param {() => void} turned is told when a lesson shows another step, or ends
+   */
+  constructor(screen, turned) {
     this.screen = screen;
+    this.turned = turned;
     this.branches = screen.branches;
     /** The names of the lessons. @type {string[]} */
     this.lessons = [];
-    /** The lessons and then the first exercise, in the order of the course. @type {{ name: string, title: string }[]} */
+    /** The lessons and then the exercises, in the order of the course. @type {{ name: string, title: string }[]} */
     this.path = [];
+    // The first click has changed the panel, so the second one would hit a button that the reader has not seen.
+    byId("lesson-panel").addEventListener("click", (event) => event.detail > 1 && event.stopPropagation(), { capture: true });
   }
 
   /**
@@ -33,18 +40,29 @@ export class Course {
     }
     this.lessons = lessons.map((lesson) => lesson.name);
     const numbered = lessons.map(({ name, title }, index) => ({ name, title: `${index + 1}. ${title}` }));
-    this.path = [...numbered, ...exercises.slice(0, 1).map(({ name }) => ({ name, title: "the first exercise" }))];
-    lessons.forEach((lesson, index) => {
-      addButton(byId("course"), `${index + 1}  ${lesson.title}`, () => void this.open({ name: lesson.name }));
-    });
+    this.path = [...numbered, ...exercises.map(({ name }, index) => ({ name, title: `exercise ${index + 1}` }))];
+    this.drawList(byId("course"), lessons);
+    this.drawList(byId("exercises"), exercises);
     byId("lessons").hidden = !lessons.length;
-    exercises.forEach(({ name, title }, index) => addButton(byId("exercises"), `${index + 1}  ${title}`, () => void this.open({ name })));
     const file = /** @type {HTMLInputElement} */ (byId("file"));
     byId("open-file").addEventListener("click", () => file.click());
     file.addEventListener("change", async () => {
       const text = await file.files?.[0]?.text();
       file.value = "";
       if (text !== undefined) await this.open({ text });
+    });
+  }
+
+  /**
+   * A button for each lesson or exercise, with a mark if it is finished.
+   * @param {HTMLElement} parent
+   * @param {{ name: string, title: string }[]} entries
+   */
+  drawList(parent, entries) {
+    entries.forEach(({ name, title }, index) => {
+      const button = addButton(parent, `${index + 1}  ${title} `, () => void this.open({ name }));
+      const mark = add(button, "b", { class: "good", role: "img", "aria-label": "finished" }, "✓");
+      byId("lessons-menu").addEventListener("beforetoggle", () => (mark.hidden = !isFinished(name)));
     });
   }
 
@@ -58,9 +76,12 @@ export class Course {
     }
   }
 
-  /** Starts the lesson of a scenario, or else shows its beginning. @param {Plan} plan */
+  /** Starts the lesson of a scenario afresh, or else shows its beginning. @param {Plan} plan */
   begin(plan) {
-    if (plan.scenario.lesson && !isChanged(plan)) return this.openLesson(plan);
+    if (plan.scenario.lesson && !isChanged(plan)) {
+      keepAnswers(plan, []);
+      return this.openLesson(plan);
+    }
     this.branches.open(plan);
     return this.screen.show(false);
   }
@@ -78,16 +99,16 @@ export class Course {
 
   /**
    * @param {Plan} plan of a scenario with a lesson
-   * @param {number} [step] the one to go to at once; without it, the lesson opens with its introduction
+   * @param {{ step: number, ms: number }} [linked] the step to go to at once; without it, the lesson opens with its introduction
    */
-  async openLesson(plan, step) {
+  async openLesson(plan, linked) {
     document.body.classList.add("busy");
     try {
-      const { steps } = await ask({ ask: "lesson", ...inputOf(plan) });
+      const content = await ask({ ask: "lesson", ...inputOf(plan) });
       this.branches.open(plan);
       await this.screen.show(false);
       const branch = this.branches.now;
-      branch.lesson = new Lesson(byId("lesson-panel"), plan, steps, {
+      branch.lesson = new Lesson(byId("lesson-panel"), plan, content, {
         goTo: (ms, plays) => (plays ? this.screen.time.approach(ms) : this.screen.time.seek(ms)),
         open: (number) => void this.open({ name: this.lessons[number - 1] }),
         sequel: this.sequelOf(plan),
@@ -99,8 +120,8 @@ export class Course {
         drawn: () => this.arrange(),
       });
       this.draw();
-      if (step === undefined) branch.lesson.begin();
-      else branch.lesson.show(step, false);
+      if (linked) branch.lesson.show(branch.lesson.stepOfLink(linked.step, linked.ms), false);
+      else branch.lesson.begin();
     } catch (error) {
       report(error);
     } finally {
@@ -108,9 +129,9 @@ export class Course {
     }
   }
 
-  /** What follows a lesson of the course. @param {Plan} plan */
+  /** What follows a lesson or an exercise of the course. @param {Plan} plan */
   sequelOf(plan) {
-    const index = this.lessons.indexOf(plan.from);
+    const index = this.path.findIndex(({ name }) => name === plan.from);
     const next = index < 0 ? undefined : this.path[index + 1];
     return next && { title: next.title, open: () => void this.open({ name: next.name }) };
   }
@@ -123,6 +144,7 @@ export class Course {
     if (lesson && this.branches.lesson) return lesson.draw();
     this.arrange();
     panel.replaceChildren();
+    panel.classList.remove("away");
     add(panel, "p", {}, "You changed the run, so the lesson is paused. Undo your changes to return to the lesson.");
   }
 
@@ -136,5 +158,6 @@ export class Course {
     byId("beliefs-panel").hidden = isPlain && !lesson?.view;
     // The lanes have had no width while they were hidden.
     if (wasPlain && !isPlain) this.screen.resize();
+    this.turned();
   }
 }

@@ -7,17 +7,23 @@ export class ExerciseField {
   /**
    * @param {HTMLElement} parent
    * @param {string} name of the setting
+   * @param {string} unit of a bare number; empty if the setting has none
    */
-  constructor(parent, name) {
+  constructor(parent, name, unit) {
     this.name = name;
     this.row = add(parent, "div", { class: "setting" });
     const attributes = { type: "text", id: `setting-${name}`, placeholder: "default", spellcheck: "false", autocapitalize: "off" };
-    this.input = /** @type {HTMLInputElement} */ (add(add(this.row, "label", {}, name), "input", attributes));
+    const label = add(this.row, "label", {}, name);
+    this.input = /** @type {HTMLInputElement} */ (add(label, "input", attributes));
+    this.unit = unit;
+    this.unitLabel = add(label, "span", { class: "unit" });
+    this.input.addEventListener("input", () => this.drawUnit());
     /** The value in the run on the screen. */
     this.inRun = "";
     /** The number of typed values whose runs have not been made yet. */
     this.waiting = 0;
     this.clearMistake = () => {};
+    this.drawUnit();
   }
 
   /** Whether the run on the screen may have another value than the field. */
@@ -44,6 +50,12 @@ export class ExerciseField {
     this.clearMistake();
     // An assignment would move the caret.
     if (this.input.value !== this.inRun) this.input.value = this.inRun;
+    this.drawUnit();
+  }
+
+  /** Shows how a bare number is read, because 4 may look like seconds and mean milliseconds. */
+  drawUnit() {
+    this.unitLabel.textContent = /^[\d.\s]*$/.test(this.input.value) ? this.unit : "";
   }
 
   /**

@@ -4,6 +4,7 @@ import { add, addButton } from "lab/dom.js";
 import { ask } from "lab/engine.js";
 import { drawGoals } from "lab/goals.js";
 import { answerOf, isChanged } from "lab/plan.js";
+import { markFinished } from "lab/progress.js";
 
 /** @typedef {import("./types.js").Grade} Grade */
 /** @typedef {import("./stage.js").Stage} Stage */
@@ -12,11 +13,13 @@ export class ExerciseGrade {
   /**
    * @param {HTMLElement} parent
    * @param {(seed: string) => void} showSeed
+   * @param {{ title: string, open: () => void } | undefined} sequel the exercise that follows in the course
    */
-  constructor(parent, showSeed) {
+  constructor(parent, showSeed, sequel) {
     this.line = add(parent, "div", { id: "grade", role: "status" });
     this.goals = add(parent, "div");
     this.showSeed = showSeed;
+    this.sequel = sequel;
     /** What the line is about: an answer without its seed, or the reason why nothing is judged. */
     this.subject = "";
     /** The grade of that answer, once the engine has sent it. @type {Grade | undefined} */
@@ -71,6 +74,8 @@ export class ExerciseGrade {
         const attributes = { "data-seed": seed, "aria-label": `Seed ${seed}: ${isMet ? "all goals met" : "a goal missed"}` };
         addButton(this.line, `${seed}${isMet ? "✓" : "✗"}`, () => this.showSeed(seed), attributes);
       }
+      if (grade.solved) markFinished(plan.from);
+      if (grade.solved && this.sequel) addButton(this.line, `Next: ${this.sequel.title}`, this.sequel.open, { class: "onward" });
       this.drawSeed();
     } catch (error) {
       words.textContent = `Not graded: ${error instanceof Error ? error.message : error}`;
@@ -80,7 +85,7 @@ export class ExerciseGrade {
   drawSeed() {
     if (!this.stage) return;
     const { plan, run } = this.stage;
-    for (const button of this.line.querySelectorAll("button")) button.setAttribute("aria-pressed", String(button.dataset.seed === plan.seed));
+    for (const button of this.line.querySelectorAll("[data-seed]")) button.setAttribute("aria-pressed", String(button.getAttribute("data-seed") === plan.seed));
     this.goals.replaceChildren();
     drawGoals(this.goals, this.grade?.seeds.find(({ seed }) => seed === plan.seed)?.goals ?? run.goals);
   }

@@ -6,7 +6,7 @@ import { ask } from "lab/engine.js";
 import { ExerciseField } from "lab/exercise-field.js";
 import { ExerciseGrade } from "lab/exercise-grade.js";
 import { report } from "lab/notice.js";
-import { answerOf, changeSetting, restoredPlan, scenarioOf } from "lab/plan.js";
+import { allows, answerOf, changeSetting, restoredPlan, scenarioOf } from "lab/plan.js";
 import { runOf } from "lab/runs.js";
 import { saveJson } from "lab/share.js";
 
@@ -16,9 +16,15 @@ import { saveJson } from "lab/share.js";
 const ACTIONS = { drop: "drop a message", delay: "delay a message", crash: "crash a node", pause: "pause a node", partition: "partition the network", failover: "start a manual failover" };
 
 export class ExercisePanel {
-  /** @param {import("./changes.js").Changes} changes */
-  constructor(changes) {
+  /**
+   * @param {import("./changes.js").Changes} changes
+   * @param {import("./course.js").Course} course
+   */
+  constructor(changes, course) {
     this.changes = changes;
+    this.course = course;
+    /** By setting: the unit of a bare number. @type {Record<string, string>} */
+    this.units = {};
     this.screen = changes.screen;
     /** The exercise for which the panel was built. */
     this.task = "";
@@ -56,9 +62,10 @@ export class ExercisePanel {
     if (!exercise) return;
     add(panel, "h2", {}, name);
     for (const text of [description ?? []].flat()) add(panel, "p", {}, text);
-    this.grade = new ExerciseGrade(panel, (seed) => void this.changes.change((it) => (it.seed = seed), () => this.screen.show(false)));
+    this.grade = new ExerciseGrade(panel, (seed) => void this.changes.change((it) => (it.seed = seed), () => this.screen.show(false)), this.course.sequelOf(plan));
     const actions = (exercise.actions ?? []).map((/** @type {string} */ it) => ACTIONS[it]).join(", or ");
     if (actions) add(panel, "p", {}, `You may ${actions}${exercise["most-actions"] ? `: at most ${counted(exercise["most-actions"], "action")}` : ""}.`);
+    if (allows(plan, "drop") || allows(plan, "delay")) add(panel, "p", {}, "Go to an event, press Next message, and click a message in the list.");
     if (exercise.settings) add(panel, "p", {}, "You may change:");
     for (const setting of exercise.settings ?? []) this.addField(panel, setting);
     const last = add(panel, "div", { class: "deeds" });
@@ -78,7 +85,7 @@ export class ExercisePanel {
    * @param {string} name
    */
   addField(parent, name) {
-    const field = new ExerciseField(parent, name);
+    const field = new ExerciseField(parent, name, this.units[name] ?? "");
     this.fields.push(field);
     field.input.addEventListener("input", () => {
       field.clearMistake();

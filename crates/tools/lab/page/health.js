@@ -33,7 +33,8 @@ export function healthOf({ nodes: names, answer, clients, applications }, states
     .map((it) => it.later_causes.filter((later) => later.from_ms <= ms).at(-1) ?? it);
   // No node's state shows these causes, but the time down of the run counts them.
   const hidden = Object.entries({
-    "cut-off": clients.length ? "cut off from clients" : "cut off",
+    // The run does not record how many clients: others may still reach a master in the minority.
+    "cut-off": clients.length ? "cut off from a client" : "cut off",
     blocked: "blocked",
     "busy-script": "busy with a script",
     "client-pause": "in a client pause",

@@ -3,8 +3,11 @@
 // A lesson opens with its description. A step shows the stage, its text, and at most one exhibit: the last commands, or one
 // table. The rest waits under "More", and the lab's controls until the reader asks for them or changes the run.
 
-import { add, addButton, byId } from "lab/dom.js";
+import { add, addButton, byId, clock } from "lab/dom.js";
+import { explanationsFor } from "lab/glossary.js";
+import { addLines, drawCommands, drawGossip } from "lab/lesson-exhibits.js";
 import { isChanged } from "lab/plan.js";
+import { answersIn, keepAnswers, markFinished } from "lab/progress.js";
 import { SHOWN, drawQuestion } from "lab/question.js";
 
 /** @typedef {import("./types.js").LessonStep} LessonStep */
@@ -21,27 +24,30 @@ import { SHOWN, drawQuestion } from "lab/question.js";
  */
 
 /** The tables that the page has as a view. What the others say is on the stage. @type {Record<string, string>} */
-const VIEWS = { beliefs: "Beliefs", slots: "Slots" };
-/** The most commands below the stage, and the most lines of output for each. */
-const COMMANDS = 2, OUTPUT = 4;
+const VIEWS = { beliefs: "Beliefs", slots: "Slots", epochs: "Epochs" };
 /** The epoch in the words for an event. A step that does not speak of epochs leaves it out. */
 const EPOCH = / (?:with config|in) epoch \d+/;
 /** The moment beside the introduction, in ms. At 0, nodes that start with the run would look dead. */
 const STARTED = 10;
-/** The start of a line that was typed into an open redis-cli. */
-const PROMPT = /^\s*\S+:\d+> /;
+/** Two moments that differ by less than this are the same, in ms: a link has rounded its time. */
+const SAME_MOMENT = 0.002;
+/** How to read the stage. */
+const PICTURE = "In the picture, a filled circle is a master. An empty circle is a replica, with a line to its master.";
+/** Tells the style sheet whether the end of the step is out of sight. */
+const endWatch = new IntersectionObserver((changes) => byId("lesson-panel").classList.toggle("continues", !changes.at(-1)?.isIntersecting));
 
 export class Lesson {
   /**
    * @param {HTMLElement} panel
    * @param {Plan} plan the run of which the texts speak
-   * @param {LessonStep[]} steps
+   * @param {{ steps: LessonStep[], marks: string }} content `marks` explains the marks in the lines of events
    * @param {Actions} actions
    */
-  constructor(panel, plan, steps, actions) {
+  constructor(panel, plan, { steps, marks }, actions) {
     this.panel = panel;
     this.plan = plan;
     this.steps = steps;
+    this.marks = marks;
     this.actions = actions;
     this.step = 0;
     /** Whether the introduction waits for the reader to start. It has no number, because links count the steps. */
@@ -49,9 +55,36 @@ export class Lesson {
     /** Whether time has still to run to the stop of this step. */
     this.isAhead = false;
     /** The answer that was chosen at each step. @type {(number | null)[]} */
-    this.answers = steps.map(() => null);
+    this.answers = steps.map((_, step) => answersIn(plan)[step] ?? null);
     /** Whether the reader has asked for all controls of the lab. */
     this.hasControls = false;
+    /** Whether "More" is open. It stays so from step to step. */
+    this.hasMore = false;
+    /** Whether the reader has moved the picture away from the moment that the text describes. */
+    this.isAway = false;
+  }
+
+  /**
+   * The step of a link. Steps may have been added since it was made, so its moment counts for more than its number.
+   * @param {number} step
+   * @param {number} ms
+   */
+  stepOfLink(step, ms) {
+    const isThere = (/** @type {LessonStep | undefined} */ it) => Math.abs((it?.t ?? Infinity) - ms) < SAME_MOMENT;
+    const found = isThere(this.steps[step]) ? step : this.steps.findIndex(isThere);
+    return found >= 0 ? found : Math.min(step, this.steps.length - 1);
+  }
+
+  /**
+   * Follows the moment of the picture, which the lab's controls, an explanation or a link can change.
+   * @param {number} ms
+   */
+  follow(ms) {
+    const { t } = this.steps[this.step];
+    const isAway = !this.isAhead && t !== null && Math.abs(ms - t) >= SAME_MOMENT;
+    if (isAway === this.isAway) return;
+    this.isAway = isAway;
+    this.draw();
   }
 
   /** When the next stop is; never, if the run is there already. */
@@ -64,7 +97,7 @@ export class Lesson {
     const { says, question, event } = this.steps[this.step];
     const text = [says[0], ...(question?.answers ?? []).map((answer) => answer.says)].join();
     const isWanted = (/** @type {RegExp} */ words) => this.hasControls || words.test(text);
-    const isAtStop = !this.isAhead && !this.hasControls;
+    const isAtStop = !this.isAhead && !this.isAway && !this.hasControls;
     return {
       epochs: /config epoch/i.test(text),
       currentEpochs: /(?<!config )epoch/i.test(says.join()),
@@ -109,6 +142,7 @@ export class Lesson {
     if (!this.introduction.length) return this.show(0, true);
     this.step = 0;
     this.isAtIntroduction = true;
+    this.isAway = false;
     this.isAhead = true;
     this.draw();
     this.actions.goTo(Math.min(STARTED, this.steps[0].t ?? 0), false);
@@ -124,7 +158,10 @@ export class Lesson {
     this.isAtIntroduction = false;
     const { t } = this.steps[step];
     this.isAhead = t !== null;
+    this.isAway = false;
     this.draw();
+    // In a narrow window the page scrolls, instead of the panel.
+    scrollTo(0, 0);
     if (t !== null) this.actions.goTo(t, plays);
     this.focus();
   }
@@ -141,10 +178,9 @@ export class Lesson {
   next() {
     const { t } = this.steps[this.step];
     if (this.isAtIntroduction) this.show(0, true);
-    else if (this.isAhead && t !== null) this.actions.goTo(t, false);
+    else if ((this.isAhead || this.isAway) && t !== null) this.actions.goTo(t, false);
     else if (this.isUnsolved) {
-      this.answers[this.step] = SHOWN;
-      this.draw();
+      this.note(SHOWN);
       this.focus(".right");
     } else if (this.step + 1 < this.steps.length) this.show(this.step + 1, true);
     else if (this.actions.sequel) this.actions.sequel.open();
@@ -155,8 +191,7 @@ export class Lesson {
   back() {
     const { step } = this;
     if (!this.isAhead && this.steps[step].question && this.answers[step] !== null) {
-      this.answers[step] = null;
-      this.draw();
+      this.note(null);
       this.focus();
     } else this.showPrevious();
   }
@@ -168,26 +203,36 @@ export class Lesson {
 
   /** @param {number} answer */
   choose(answer) {
+    this.note(answer);
+    this.focus(`[aria-describedby=reply-${answer}]`);
+  }
+
+  /** Draws the step with another answer, where the reader has scrolled to. @param {number | null} answer */
+  note(answer) {
     this.answers[this.step] = answer;
+    keepAnswers(this.plan, this.answers);
     const { scrollTop } = this.panel;
     this.draw();
     this.panel.scrollTop = scrollTop;
-    this.focus(`[aria-describedby=reply-${answer}]`);
   }
 
   /** @param {string} [selector] */
   focus(selector = "h2") {
     const element = /** @type {HTMLElement | null} */ (this.panel.querySelector(selector));
-    element?.focus({ preventScroll: selector === "h2" });
+    element?.focus({ preventScroll: true });
+    // An answer comes into view together with its reply.
+    element?.closest("li")?.scrollIntoView({ block: "nearest" });
   }
 
   draw() {
     const { panel, step } = this;
-    const { programs, question } = this.steps[step];
+    const { message, programs, question } = this.steps[step];
     panel.replaceChildren();
     panel.scrollTop = 0;
     this.drawHead();
+    panel.classList.toggle("away", this.isAway);
     this.drawText();
+    if (message && !this.isAhead) drawGossip(panel, message);
     if (question && !this.isAhead) drawQuestion(panel, question, { chosen: this.answers[step], isOpen: false }, (index) => this.choose(index));
     this.drawWay();
     if (!this.isAhead) this.drawMore();
@@ -197,6 +242,7 @@ export class Lesson {
 
   drawText() {
     const { panel } = this;
+    if (this.isAway) add(panel, "p", { class: "elsewhere warn", role: "status" }, `The picture shows another moment. This text describes the cluster at ${clock(this.steps[this.step].t ?? 0)}.`);
     if (!this.isAhead) {
       const [point = "", ...details] = this.steps[this.step].says;
       drawPoint(add(panel, "p", { class: "point" }), point);
@@ -204,7 +250,7 @@ export class Lesson {
       return;
     }
     for (const text of this.step === 0 ? this.introduction : []) drawPoint(add(panel, "p", { class: "introduction" }), text);
-    if (!this.isAtIntroduction) add(panel, "p", { class: "ahead" }, "The cluster is running. The lesson continues in a moment.");
+    add(panel, "p", { class: "ahead" }, this.isAtIntroduction ? PICTURE : "The cluster is running. The lesson continues in a moment.");
   }
 
   /** The button that leads on, and at the end of a lesson of the course also one that stays in the lab. */
@@ -214,11 +260,15 @@ export class Lesson {
     let onward = "Continue";
     if (this.isAtIntroduction) onward = "Start";
     else if (this.isAhead) onward = "Skip ahead";
+    else if (this.isAway) onward = "Return to this step";
     else if (this.isUnsolved) onward = "Show the answer";
     else if (isOver) onward = sequel ? `Next: ${sequel.title}` : "End";
     const way = add(this.panel, "div", { class: "way" });
-    addButton(way, onward, () => this.next(), { class: "strong", title: `${onward} (.)` });
+    addButton(way, onward, () => this.next(), { class: "strong", title: `${onward} (key: →)` });
     if (isOver && sequel) addButton(way, "End", end);
+    if (isOver) markFinished(this.plan.from);
+    endWatch.disconnect();
+    endWatch.observe(add(this.panel, "div", { class: "end" }));
   }
 
   drawHead() {
@@ -232,13 +282,23 @@ export class Lesson {
 
   drawMore() {
     const { happened, programs, says, shows, tries } = this.steps[this.step];
-    const more = add(this.panel, "details", { class: "more" });
+    const more = add(this.panel, "details", { class: "more", open: this.hasMore });
+    more.addEventListener("toggle", () => (this.hasMore = more.hasAttribute("open")));
     add(more, "summary", {}, "More");
-    // The style sheet shows these instead of the step's own where a phone or large type leaves no room for them.
+    // The style sheet shows these instead of the step's own where a lecture's large type leaves no room for them.
     for (const text of says.slice(1)) add(more, "p", { class: "detail" }, text);
-    if (shows) addLines(more, `Table: ${shows.side}`, shows.lines);
+    if (shows) {
+      add(more, "p", {}, shows.legend);
+      addLines(more, `Table: ${shows.side}`, shows.lines);
+    }
     if (programs?.length) addLines(more, "What the programs printed", programs);
-    if (happened?.length) addLines(more, "Table: what happened since the last stop", happened);
+    if (happened?.length) {
+      add(more, "p", {}, this.marks);
+      addLines(more, "Table: what happened since the last stop", happened);
+    }
+    const words = explanationsFor([...says, ...(happened ?? [])].join("\n"));
+    if (words.length) add(more, "h3", {}, "What the words mean");
+    for (const text of words) add(more, "p", {}, text);
     const buttons = document.createElement("div");
     for (const command of tries ?? []) {
       const number = /^rcsim learn (\d+)$/.exec(command)?.[1];
@@ -261,31 +321,4 @@ export class Lesson {
  */
 function drawPoint(parent, text) {
   text.split(/(\S*-\S+)/).forEach((part, index) => add(parent, "span", { class: index % 2 === 1 && "whole" }, part));
-}
-
-/**
- * The last commands of a step, each with the end of its output.
- * @param {HTMLElement} parent
- * @param {string[]} lines as `rcsim learn` prints them: a command begins with its time
- */
-function drawCommands(parent, lines) {
-  const commands = `\n${lines.join("\n")}`.split(/\n *T\+[\d.]+s +/).slice(1);
-  parent.hidden = !commands.length;
-  parent.replaceChildren();
-  for (const [typed, ...output] of commands.slice(-COMMANDS).map((command) => command.split("\n"))) {
-    add(parent, "span", {}, `${typed.replaceAll(/\{(id|ip)-of:(\w+)\}/g, (_, what, node) => `<${what.toUpperCase()}\u00a0of\u00a0${node}>`)}\n`);
-    // In a session, each reply needs the command above it.
-    const isCut = output.length > OUTPUT && !output.some((line) => PROMPT.test(line));
-    for (const line of isCut ? ["  …", ...output.slice(-OUTPUT)] : output) add(parent, PROMPT.test(line) ? "span" : "b", {}, `${line}\n`);
-  }
-}
-
-/**
- * Lines whose columns stand below each other.
- * @param {Element} parent
- * @param {string} label
- * @param {string[]} lines
- */
-function addLines(parent, label, lines) {
-  add(parent, "pre", { tabindex: 0, role: "region", "aria-label": label }, lines.join("\n"));
 }

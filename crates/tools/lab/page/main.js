@@ -17,9 +17,9 @@ import { Lecture } from "lab/lecture.js";
 import { openMessage } from "lab/message-card.js";
 import { drawLegend } from "lab/messages.js";
 import { openNodeMenu } from "lab/node-menu.js";
-import { report } from "lab/notice.js";
+import { notify, report } from "lab/notice.js";
 import { offerOperations } from "lab/operate-menu.js";
-import { planOf, restoredPlan } from "lab/plan.js";
+import { allows, planOf, restoredPlan } from "lab/plan.js";
 import { Questions } from "lab/questions.js";
 import { isRecorded, showCommands } from "lab/recorded-page.js";
 import { Screen } from "lab/screen.js";
@@ -40,6 +40,7 @@ const screen = new Screen(
       openNodeMenu(stage, place, element, { act: (entry) => void changes.act(entry), ask: (question) => void questions.ask(stage, question), servers });
     },
     act: (stage, entry) => {
+      if (!allows(stage.plan, entry.partition && "partition")) return notify("This exercise does not allow that.");
       enter(stage);
       void changes.act(entry);
     },
@@ -63,20 +64,22 @@ const screen = new Screen(
       if (!isRecorded()) exercisePanel.draw();
       drawDiagnosis(screen);
       drawCommand(branches.now.plan);
+      address.rememberNow();
     },
     moved: () => {
       lecture.draw();
       applicationPanel?.draw();
+      address.remember();
     },
-    rested: () => address.remember(),
+    chosen: () => address.rememberNow(),
     ask: (question) => void questions.ask(screen.stage, question),
     stop: () => Math.min(branches.lesson?.stop ?? Infinity, lecture.stop),
   },
 );
 const changes = new Changes(screen);
-const exercisePanel = new ExercisePanel(changes);
 const questions = new Questions(screen);
-const course = new Course(screen);
+const course = new Course(screen, () => address.rememberNow());
+const exercisePanel = new ExercisePanel(changes, course);
 const lecture = new Lecture(screen);
 const address = new Address(screen, course, lecture);
 
@@ -102,6 +105,7 @@ async function start() {
   useGlossary(begun.glossary);
   if (begun.recorded) return openRecorded(planOf(begun), begun.recorded);
   course.offer(begun);
+  exercisePanel.units = begun.units;
   offerDoctor(screen);
   offerOperations(changes);
   listenForKeySearch(screen);
@@ -113,7 +117,7 @@ async function start() {
   if (isLinked) return;
   // Here `version` is that of rcsim, not of the servers.
   const first = restoredPlan({ ...begun, version: null });
-  if (begun.scenario.exercise || (begun.scenario.lesson && !begun.from)) return course.begin(first);
+  if (begun.scenario.exercise || begun.scenario.lesson) return course.begin(first);
   branches.open(first);
   branches.now.ms = 2000;
   await screen.show(true);

@@ -33,6 +33,7 @@ export class Matrix {
     const legend = add(parent, "p", { class: "signs", "aria-hidden": "true" });
     for (const [opinion, meaning] of LEGEND) add(legend, "span", { class: opinion, "data-sign": SIGNS[opinion] }, meaning);
     add(legend, "span", { class: "reports", "data-sign": "x/y" }, "masters' reports: has/needs for FAIL");
+    add(legend, "span", { class: "voters", "data-sign": "●" }, "a master");
     const head = add(add(table, "thead"), "tr");
     add(head, "td");
     names.forEach((name) => add(add(head, "th", { scope: "col" }), "span", {}, name));
@@ -96,10 +97,11 @@ export class Matrix {
     states.forEach((state, viewer) => {
       const runs = state.process === "runs";
       const waits = runs ? Object.entries(state.waits ?? {}).filter(([, since]) => ms - since > 250) : [];
-      const key = runs ? JSON.stringify([state.thinks, state.told, waits.map(([it]) => it), state.master, state.majority]) : state.process;
+      const key = runs ? JSON.stringify([state.thinks, state.told, waits.map(([it]) => it), state.master, state.slots > 0, state.majority]) : state.process;
       if (this.drawn[viewer] === key) return;
       this.drawn[viewer] = key;
       this.rows[viewer].classList.toggle("gone", !runs);
+      this.rows[viewer].firstElementChild?.classList.toggle("voter", runs && state.slots > 0);
       this.cells[viewer].forEach((cell, subject) => {
         const [opinion, meaning] = this.belief(state, viewer, subject, ms);
         const index = viewer * this.names.length + subject;

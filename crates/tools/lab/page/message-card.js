@@ -5,6 +5,7 @@ import { ask } from "lab/engine.js";
 import { messageInWords } from "lab/messages.js";
 import { notify } from "lab/notice.js";
 import { hitMessage } from "lab/operations.js";
+import { allows } from "lab/plan.js";
 import { inputOf } from "lab/runs.js";
 
 /** @typedef {import("./types.js").Packet} Packet */
@@ -39,10 +40,8 @@ export async function openMessage(stage, packet, act) {
     card.hidePopover();
     act(hitMessage(packet, nodes, message.aim, latency));
   };
-  const { exercise } = stage.plan.scenario;
-  const allows = (/** @type {string} */ action) => !exercise || exercise.actions?.includes(action);
-  if (allows("drop")) addButton(buttons, "Drop this message", () => hit(null), { class: "strong" });
-  if (allows("delay") && due !== null) {
+  if (allows(stage.plan, "drop")) addButton(buttons, "Drop this message", () => hit(null), { class: "strong" });
+  if (allows(stage.plan, "delay") && due !== null) {
     for (const delay of DELAYS) addButton(buttons, `Delay ${lasting(delay)}`, () => hit(Math.round(due - sent + delay)), { title: "Later messages on its connection wait behind it, as in TCP" });
   }
   card.showPopover();

@@ -3,6 +3,7 @@
 import { add, addButton, byId } from "lab/dom.js";
 import { drawFaults } from "lab/node-faults.js";
 import { failover, removeNode } from "lab/operations.js";
+import { allows } from "lab/plan.js";
 import { isRecorded } from "lab/recorded-page.js";
 
 /** @typedef {import("./types.js").Entry} Entry */
@@ -23,7 +24,8 @@ import { isRecorded } from "lab/recorded-page.js";
  * @param {Element} node
  * @param {Actions} actions
  */
-export function openNodeMenu({ run, states }, place, node, { act, ask, servers }) {
+export function openNodeMenu(stage, place, node, { act, ask, servers }) {
+  const { run, states } = stage;
   const menu = byId("node-menu");
   const [name, state] = [run.nodes[place], states[place]];
   /** @template T @param {(choice: T) => void} choose @returns {(choice: T) => void} */
@@ -33,9 +35,9 @@ export function openNodeMenu({ run, states }, place, node, { act, ask, servers }
   };
   menu.replaceChildren();
   add(add(menu, "h2", {}, name), "small", {}, ` ${roleOf(state, run.nodes)}`);
-  if (!isRecorded()) drawActs(menu, name, state, run.nodes, andClose(act), servers);
+  if (!isRecorded()) drawActs(menu, stage, place, andClose(act), servers);
   const member = run.nodes.find((other, index) => other !== name && states[index].process === "runs" && states[index].slots);
-  if (!isRecorded()) drawOperations(menu, name, state, member, andClose(act));
+  if (!isRecorded()) drawOperations(menu, stage, place, member, andClose(act));
   drawQuestions(menu, name, states, place, andClose(ask));
   menu.showPopover();
   moveBeside(menu, node.getBoundingClientRect());
@@ -56,18 +58,20 @@ function moveBeside(menu, box) {
 /**
  * What the reader can do to the node in its present state.
  * @param {HTMLElement} menu
- * @param {string} name
- * @param {NodeState} state
- * @param {string[]} names
+ * @param {import("./stage.js").Stage} stage
+ * @param {number} place
  * @param {(entry: Entry) => void} act
  * @param {[string, string][]} servers
  */
-function drawActs(menu, name, state, names, act, servers) {
+function drawActs(menu, stage, place, act, servers) {
+  const name = stage.run.nodes[place];
+  const state = stage.states[place];
   const first = add(menu, "div", { class: "deeds" });
   if (state.process === "runs") {
-    addButton(first, `✗ Crash ${name}`, () => act({ crash: name }), { title: "kill -9: the process dies, and its connections are reset", class: "strong" });
-    return drawFaults(menu, name, names.filter((it) => it !== name), act);
+    if (allows(stage.plan, "crash")) addButton(first, `✗ Crash ${name}`, () => act({ crash: name }), { title: "kill -9: the process dies, and its connections are reset", class: "strong" });
+    return drawFaults(menu, stage, place, act);
   }
+  if (!allows(stage.plan)) return;
   if (state.process === "paused") addButton(first, "▶ Resume", () => act({ resume: name }), { title: "SIGCONT", class: "strong mend" });
   else drawStarts(menu, first, name, act, servers);
   addButton(first, "Heal the network", () => act({ heal: true }), { title: "ends all partitions, and restores all slow and lossy links" });
@@ -76,20 +80,23 @@ function drawActs(menu, name, state, names, act, servers) {
 /**
  * The operator's commands for this node.
  * @param {HTMLElement} menu
- * @param {string} name
- * @param {NodeState} state
+ * @param {import("./stage.js").Stage} stage
+ * @param {number} place
  * @param {string | undefined} member another node that runs
  * @param {(entry: Entry) => void} act
  */
-function drawOperations(menu, name, state, member, act) {
+function drawOperations(menu, { run, states, plan }, place, member, act) {
+  const name = run.nodes[place];
+  const canFailOver = states[place].process === "runs" && !states[place].master && allows(plan, "failover");
+  if (!canFailOver && !allows(plan)) return;
   const row = add(menu, "div", { class: "deeds", role: "group", "aria-label": "Operator" });
   add(row, "span", { "aria-hidden": "true" }, "Operator");
-  if (state.process === "runs" && !state.master) {
+  if (canFailOver) {
     addButton(row, "Failover", () => act(failover(name, "")), { title: "CLUSTER FAILOVER: the replica catches up with its master, then asks for votes" });
     addButton(row, "FORCE", () => act(failover(name, "FORCE")), { title: "CLUSTER FAILOVER FORCE: the replica asks for votes without catching up with its master" });
     addButton(row, "TAKEOVER", () => act(failover(name, "TAKEOVER")), { title: "CLUSTER FAILOVER TAKEOVER: the replica promotes itself, without catching up and without votes" });
   }
-  addButton(row, "Remove", () => member && act(removeNode(name, member)), { disabled: !member, title: "redis-cli --cluster del-node: removes the node; a master's slots must be moved away first" });
+  if (allows(plan)) addButton(row, "Remove", () => member && act(removeNode(name, member)), { disabled: !member, title: "redis-cli --cluster del-node: removes the node; a master's slots must be moved away first" });
 }
 
 /**

@@ -2,8 +2,8 @@
 
 import { add, addButton, byId } from "lab/dom.js";
 import { reportAtField } from "lab/notice.js";
-import { addNode, reshard, split, typed } from "lab/operations.js";
-import { scenarioOf, sizeOf } from "lab/plan.js";
+import { addNode, reshard, split, typedFor } from "lab/operations.js";
+import { allows, scenarioOf, sizeOf } from "lab/plan.js";
 import { isMember } from "lab/states.js";
 
 /** @typedef {import("./changes.js").Changes} Changes */
@@ -24,6 +24,7 @@ export function offerOperations(changes) {
       void changes.act(entry);
     };
     drawSplit(addRow(menu, "Partition"), stage, act);
+    if (!allows(stage.plan)) return;
     drawMembers(addRow(menu, "Nodes"), stage, act);
     const slots = addRow(menu, "Slots");
     drawReshard(slots, stage, (entry) => void submit(slots, (refuse) => changes.act(entry, refuse)));
@@ -84,7 +85,7 @@ function running({ run, states }, isWanted) {
 }
 
 /** @param {HTMLElement} row @param {Stage} stage @param {Act} act */
-function drawSplit(row, { run }, act) {
+function drawSplit(row, { run, plan }, act) {
   const list = add(row, "div", { class: "hosts" });
   const boxes = [...run.nodes, ...run.clients.map((client) => client.name)].map((name) => {
     const label = add(list, "label");
@@ -93,13 +94,14 @@ function drawSplit(row, { run }, act) {
     return box;
   });
   const way = addSelect(row, "Cut", [["both", "both ways"], ["out", "outgoing only"], ["in", "incoming only"]]);
+  way.disabled = !allows(plan);
   const length = addSelect(row, "for", [["", "unlimited time"], ["5s", "5 s"], ["15s", "15 s"], ["30s", "30 s"]]);
   const chosen = () => boxes.filter((box) => box.checked).map((box) => box.value);
   const check = () => boxes[0].setCustomValidity(chosen().length % boxes.length ? "" : "Select the hosts on one side of the partition: at least one, but not all.");
   list.addEventListener("change", check);
   check();
   addSubmit(row, "Partition", () => act({ ...split(chosen(), way.value), ...(length.value && { for: length.value }) }));
-  addButton(row, "Heal the network", () => act({ heal: true }));
+  if (allows(plan)) addButton(row, "Heal the network", () => act({ heal: true }));
 }
 
 /** @param {HTMLElement} row @param {Stage} stage @param {Act} act */
@@ -126,13 +128,9 @@ function drawReshard(row, stage, act) {
 
 /** @param {HTMLElement} row @param {Stage} stage @param {Act} act */
 function drawCommand(row, { run }, act) {
-  const attributes = { "aria-label": "The arguments of redis-cli", placeholder: `-c -h ${run.nodes[0]} SET user:42 Ada`, required: true, spellcheck: "false", autocapitalize: "off" };
+  const attributes = { "aria-label": "The arguments of redis-cli", placeholder: `-c -h ${run.nodes[0]} SET user:42 Ada`, required: true, pattern: ".*\\S.*", title: "a command, or the arguments of redis-cli", spellcheck: "false", autocapitalize: "off" };
   const line = /** @type {HTMLInputElement} */ (add(row, "input", { type: "text", ...attributes }));
-  addSubmit(row, "Run", () => {
-    const words = line.value.trim().replace(/^(redis|valkey)-cli\s+/, "");
-    // No node is at localhost, so a bare command goes to the first node.
-    act(typed(words.startsWith("-") ? words : `-c -h ${run.nodes[0]} -p {port-of:${run.nodes[0]}} ${words}`));
-  });
+  addSubmit(row, "Run", () => act(typedFor(run.nodes[0], line.value)));
 }
 
 /** @param {HTMLElement} row @param {Stage} stage @param {(size: import("./types.js").ClusterSize) => void} resize */

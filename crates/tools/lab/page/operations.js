@@ -6,8 +6,26 @@
 const TERMINAL = "operator";
 
 /** @param {string} line the arguments of redis-cli @returns {Entry} */
-export function typed(line) {
+function typed(line) {
   return { cli: line, as: TERMINAL };
+}
+
+/**
+ * A line that the reader has typed. No node is at localhost, so a bare command goes to a given node.
+ * @param {string} node
+ * @param {string} line
+ */
+export function typedFor(node, line) {
+  const words = line.trim().replace(/^(redis|valkey)-cli\s+/, "");
+  return typed(words.startsWith("-") ? words : `-c -h ${node} -p {port-of:${node}} ${words}`);
+}
+
+/**
+ * A text about a command, without the options that `typedFor` has added to it.
+ * @param {string} text
+ */
+export function asTyped(text) {
+  return text.replace(/redis-cli -c -h (\S+) -p \{port-of:\1\} /, "");
 }
 
 /** @param {string} node */
@@ -74,7 +92,9 @@ const WORDS = [
 /** @param {string} line */
 export function lineInWords(line) {
   const known = WORDS.find(([pattern]) => pattern.test(line));
-  return known ? line.replace(...known) : `redis-cli ${line.length > 40 ? `${line.slice(0, 40)}…` : line}`;
+  if (known) return line.replace(...known);
+  const words = asTyped(`redis-cli ${line}`);
+  return words.length > 50 ? `${words.slice(0, 50)}…` : words;
 }
 
 /**

@@ -2,7 +2,7 @@
 // so they are drawn together, the most important first.
 
 import { drawActor, drawRequest, placeActors, resultOf } from "lab/actors.js";
-import { LABELLED, drawBallots } from "lab/ballots.js";
+import { LABELLED, drawAnswers, drawCountedVotes } from "lab/ballots.js";
 import { drawKeys, drawPile, keysInWords, narrow } from "lab/data-boxes.js";
 import { add } from "lab/dom.js";
 import { towards } from "lab/layout.js";
@@ -109,13 +109,14 @@ export class Overlay {
       const button = this.button(`pile ${index}`, pile.lines.join(" "), () => choices.pile(pile));
       if (!drawPile(button, room, pile)) this.shownButtons.delete(`pile ${index}`);
     });
+    drawCountedVotes(below, room, ballots);
     if (event) room.labelNodes(labels, [event.place], wrapped(`${this.names[event.place]} ${event.what}`), "");
     for (const holder of narrow.matches ? [] : keys.holders) drawKeys(labels, room, holder.node, keysInWords(keys.slot ?? 0, holder, this.names));
     epochs.forEach((epoch, place) => epoch !== null && room.label(labels, room.node(place), [`config epoch ${epoch}`], ""));
     labelSides(labels, room, sides);
     for (const [zone, places] of this.zones) this.drawSwitch(room, zone, places, isOff(places), choices);
     this.drawRequests(room, requests, ms);
-    drawBallots({ arrows: below, labels }, room, ballots, this.names);
+    drawAnswers(labels, room, ballots, this.names);
     for (const { places, lines, bare, mark } of labelsOf(nodes.notes, this.names, sides)) {
       if (!bare || !room.labelNodes(labels, places, [bare], mark, BESIDE)) room.labelNodes(labels, places, lines, mark);
     }

@@ -1,5 +1,11 @@
 // The ring as a picture of its own, and files for the reader.
 
+/** The properties with which the style sheet draws the ring. A file has no style sheet, so each element gets their values. */
+const STYLES = [
+  "display", "visibility", "opacity", "scale", "fill", "paint-order", "stroke", "stroke-width", "stroke-dasharray", "stroke-linecap", "stroke-linejoin",
+  "font-family", "font-size", "font-weight", "text-anchor",
+];
+
 /**
  * Hands a file to the reader.
  * @param {string} name
@@ -20,11 +26,12 @@ export function save(name, content) {
 export function pictureOf(svg) {
   const copy = /** @type {SVGSVGElement} */ (svg.cloneNode(true));
   const [all, copies] = [[svg, ...svg.querySelectorAll("*")], [copy, ...copy.querySelectorAll("*")]];
-  const kept = ["fill", "stroke", "stroke-width", "stroke-dasharray", "opacity", "font-family", "font-size", "font-weight", "text-anchor", "stroke-linecap"];
   all.forEach((element, index) => {
     const style = getComputedStyle(element);
-    for (const name of kept) copies[index].setAttribute(name, style.getPropertyValue(name));
+    for (const name of STYLES) /** @type {SVGElement} */ (copies[index]).style.setProperty(name, style.getPropertyValue(name));
   });
+  // These dots exist only in an animation.
+  copy.querySelectorAll(".traveller").forEach((dot) => dot.remove());
   const box = svg.viewBox.baseVal;
   copy.setAttribute("xmlns", "http://www.w3.org/2000/svg");
   copy.setAttribute("width", String(box.width));
@@ -32,7 +39,7 @@ export function pictureOf(svg) {
   const ground = document.createElementNS("http://www.w3.org/2000/svg", "rect");
   ground.setAttribute("width", "100%");
   ground.setAttribute("height", "100%");
-  ground.setAttribute("fill", getComputedStyle(document.body).backgroundColor);
+  ground.setAttribute("fill", getComputedStyle(svg.closest("section") ?? document.body).backgroundColor);
   copy.prepend(ground);
   return new XMLSerializer().serializeToString(copy);
 }

@@ -1,6 +1,6 @@
 // What decides a run: a scenario with a seed, and the changes of the reader.
 
-import { clock, lasting } from "lab/dom.js";
+import { clock, counted, lasting } from "lab/dom.js";
 import { messageName } from "lab/messages.js";
 import { lengthOf, lineInWords, sparesOf } from "lab/operations.js";
 
@@ -50,6 +50,26 @@ export function answerOf({ from, scenario, seed, acts, timeout, version, size, s
 }
 
 /**
+ * Whether the reader may take an action. Outside an exercise, all are allowed.
+ * @param {Plan} plan
+ * @param {string} [action] its word in an exercise's `actions`; nothing for one that no exercise can allow
+ * @returns {boolean}
+ */
+export function allows({ scenario: { exercise } }, action) {
+  return !exercise || Boolean(exercise.actions?.includes(action));
+}
+
+/**
+ * Whether the reader may change a setting.
+ * @param {Plan} plan
+ * @param {string} name
+ * @returns {boolean}
+ */
+export function allowsSetting({ scenario: { exercise } }, name) {
+  return !exercise || Boolean(exercise.settings?.includes(name));
+}
+
+/**
  * Changes a setting of all nodes.
  * @param {Plan} plan
  * @param {string} name
@@ -76,7 +96,7 @@ export function isChanged(plan) {
  */
 function setUpInWords({ size, timeout, version, settings, wait }) {
   const all = [
-    size && `${size.masters} masters with ${size.replicas} replica${size.replicas === 1 ? "" : "s"} each${size.zones ? ` in ${size.zones} zones` : ""}`,
+    size && `${counted(size.masters, "master")} with ${counted(size.replicas, "replica")}${size.masters > 1 ? " each" : ""}${size.zones ? ` in ${counted(size.zones, "zone")}` : ""}`,
     timeout !== null && `timeout ${lasting(timeout)}`,
     version,
     ...Object.entries(settings ?? {}).map(([name, value]) => `${name} ${value ?? "default"}`),
@@ -113,6 +133,7 @@ export function sizeOf({ size, scenario }) {
 export function scenarioOf(plan) {
   if (!isChanged(plan)) return plan.scenario;
   const scenario = structuredClone(plan.scenario);
+  if (plan.from && !scenario.exercise) dropExpectations(scenario);
   // As in the grade, an act without effect does not spoil an answer.
   const acts = scenario.exercise ? plan.acts.map((act) => ({ ...act, "must-fire": false })) : plan.acts;
   scenario.timeline = [...(scenario.timeline ?? []), ...acts];
@@ -134,6 +155,20 @@ export function scenarioOf(plan) {
   }
   if (plan.version !== null) scenario.cluster = { ...scenario.cluster, version: plan.version };
   return scenario;
+}
+
+/**
+ * A built-in example expects its own outcome, such as many lost writes, and the reader's change is meant to alter that.
+ * @param {Record<string, Json>} scenario
+ */
+function dropExpectations(scenario) {
+  delete scenario.expect;
+  for (const entry of scenario.timeline ?? []) {
+    for (const key of ["reply", "exit", "prints"]) delete entry[key];
+    // Other entries may wait for a check, so it remains as a mark.
+    if (entry.check) entry.check = [];
+    else entry["must-fire"] = false;
+  }
 }
 
 /** Keys of an entry that say when and how, not what. */

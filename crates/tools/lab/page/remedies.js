@@ -1,7 +1,7 @@
 // Why a pile of writes is lost, and the settings that could have saved them, each as a branch to try.
 
 import { add, addButton, clock, counted } from "lab/dom.js";
-import { timeoutOf } from "lab/plan.js";
+import { allowsSetting, timeoutOf } from "lab/plan.js";
 import { isRecorded } from "lab/recorded-page.js";
 
 /** @typedef {import("./types.js").Plan} Plan */
@@ -41,11 +41,14 @@ export function remediesFor({ run, plan }, groups, tryOut) {
   const times = groups.flatMap(({ clients }) => clients.flatMap(([, points]) => points.map(([t]) => t)));
   const [first, last] = [times.reduce((a, b) => Math.min(a, b)), times.reduce((a, b) => Math.max(a, b))];
   const [{ by, example }] = groups;
-  add(part, "p", { class: "short" }, `${by === null ? "A node" : run.nodes[by]} acknowledged these writes from ${clock(first)} to ${clock(last)}, for example ${example}.`);
+  const when = clock(first) === clock(last) ? `at ${clock(first)}` : `from ${clock(first)} to ${clock(last)}`;
+  const isOne = groups.length === 1 && groups[0].count === 1;
+  const what = isOne ? `this write ${when}:` : `these writes ${when}, for example`;
+  add(part, "p", { class: "short" }, `${by === null ? "A node" : run.nodes[by]} acknowledged ${what} ${example}.`);
   for (const [count, cause] of groups.flatMap((group) => group.causes)) add(part, "p", {}, `${counted(count, "write")}: ${cause}.`);
   const remedies = [...new Set(groups.flatMap((group) => group.remedies))];
   const tries = isRecorded() ? {} : triesFor(plan);
-  const known = new Map(remedies.filter((remedy) => Object.hasOwn(tries, remedy)).map((remedy) => tries[remedy]));
+  const known = new Map(remedies.filter((remedy) => Object.hasOwn(tries, remedy) && allowsSetting(plan, remedy)).map((remedy) => tries[remedy]));
   if (known.size) add(part, "p", {}, "Choose a change to repeat the run with it in a new branch, and see how many writes are still lost:");
   const buttons = add(part, "div", { class: "deeds" });
   for (const [words, change] of known) addButton(buttons, words, () => tryOut(change));

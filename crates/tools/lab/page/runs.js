@@ -1,6 +1,7 @@
 // The runs that were made last, by what decides them: going back to one costs nothing.
 
 import { ask } from "lab/engine.js";
+import { asTyped } from "lab/operations.js";
 import { scenarioOf } from "lab/plan.js";
 
 /** @typedef {import("./types.js").Plan} Plan */
@@ -28,9 +29,19 @@ export function inputOf(plan) {
 export async function runOf(plan) {
   const input = inputOf(plan);
   const key = JSON.stringify(input);
-  const run = runs.get(key) ?? (await ask({ ask: "run", ...input }));
+  const run = runs.get(key) ?? inReadersWords(await ask({ ask: "run", ...input }));
   runs.delete(key);
   runs.set(key, run);
   if (runs.size > KEPT) runs.delete([...runs.keys()][0]);
+  return run;
+}
+
+/**
+ * Shows the commands of a run as the reader has typed them.
+ * @param {Run} run
+ */
+function inReadersWords(run) {
+  for (const line of run.lines) line.what = asTyped(line.what);
+  for (const program of run.programs) program.typed = asTyped(program.typed);
   return run;
 }

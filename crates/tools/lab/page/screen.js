@@ -23,7 +23,7 @@ import { Views } from "lab/views.js";
  * @typedef {object} Listeners
  * @property {() => void} shown another run is on the screen
  * @property {() => void} moved another moment is on the screen
- * @property {() => void} rested time stands still
+ * @property {() => void} chosen the reader has chosen another view
  * @property {import("./views.js").Ask} ask the reader asks about the current run
  * @property {() => number} stop where time has to stop next; Infinity if nowhere
  */
@@ -44,13 +44,15 @@ export class Screen {
     this.contrast = null;
     this.time = new Transport({
       moved: () => this.draw(),
-      rested: listeners.rested,
       ended: () => this.time.player.lines.length && notify("Nothing more happens in this run."),
       stop: listeners.stop,
     });
     this.views = new Views({
       seek: (ms) => this.time.seek(ms),
-      changed: () => this.draw(),
+      changed: () => {
+        this.draw();
+        listeners.chosen();
+      },
       ask: listeners.ask,
       open: (packet) => choices.message(this.stage, packet),
       stepMessage: (way) => void this.stepMessage(way),
@@ -92,11 +94,11 @@ export class Screen {
     }
   }
 
-  /** Makes the runs, and plays them from shortly before their first event. */
+  /** Makes the runs, and plays them from shortly before their first event, or from the start if they have none. */
   async showFromFirstEvent() {
     await this.show(false);
     const first = this.time.player.lines[0];
-    if (first) this.time.seek(Math.max(0, timeOf(first) - 800));
+    this.time.seek(first ? Math.max(0, timeOf(first) - 800) : 0);
     if (!calm.matches) this.time.play();
   }
 
@@ -149,9 +151,14 @@ export class Screen {
   draw() {
     const { stages, stage, time } = this;
     if (!stage) return;
-    this.branches.shown.forEach((branch) => (branch.ms = time.ms));
     const lesson = this.branches.lesson;
-    if (lesson && time.ms >= lesson.stop) lesson.arrive();
+    // A lesson has no text for the time between its steps, so it does not stand still there.
+    if (lesson && lesson.stop < Infinity && (time.ms >= lesson.stop || !time.isPlaying)) {
+      time.player.goTo(lesson.stop);
+      lesson.arrive();
+    }
+    lesson?.follow(time.ms);
+    this.branches.shown.forEach((branch) => (branch.ms = time.ms));
     stage.details = lesson?.details ?? USUAL;
     this.views.lend(lesson?.view, lesson?.steps[lesson.step].t ?? time.ms);
     stage.rumour = this.contrast ? undefined : this.views.shownNews;

@@ -1,5 +1,6 @@
 // The sides of a partition at a moment, and their labels.
 
+import { counted } from "lab/dom.js";
 import { subjects } from "lab/story.js";
 
 /** @typedef {import("./types.js").Run} Run */
@@ -45,9 +46,27 @@ export function sidesAt(run, history, ms) {
     /** @type {string[]} */
     let label = [];
     const share = 2 * count > all ? "majority" : "minority";
-    if (isComplete && places[side].length) label = hasNewMaster ? [`${share} side`] : [share, `${count} of ${all} masters`];
+    if (isComplete && places[side].length) label = hasNewMaster ? [`${share} side`] : [share, `${count} of ${counted(all, "master")}`];
     else if (side !== largest && !isOneWay) label = [`cut off from ${names(out, side)}`];
     else if (side !== largest) label = [...(out.length ? [`cannot send to ${names(out, side)}`] : []), ...(into.length ? [`gets nothing from ${names(into, side)}`] : [])];
     return [{ hosts, places: places[side], unheard: into.flatMap((it) => places[it]), isWalled: side !== largest, isOneWay, label }];
   });
+}
+
+/**
+ * Why a partition that walls off a master loses no write in this run, although a reader may expect that.
+ * @param {Run} run
+ * @param {import("./states.js").StateHistory} history
+ * @param {number} ms when it begins
+ * @returns {string} empty if writes are lost, or no master is walled off
+ */
+export function whyNothingIsLost(run, history, ms) {
+  const isMaster = (/** @type {number} */ place) => history.at(ms)[place].process === "runs" && history.at(ms)[place].slots > 0;
+  const side = sidesAt(run, history, ms).find(({ isWalled, places }) => isWalled && places.some(isMaster));
+  if (!side || run.lost || !run.clients.length) return "";
+  const masters = side.places.filter(isMaster).map((place) => run.nodes[place]);
+  const hasClient = run.clients.some(({ name }) => side.hosts.includes(name));
+  if (!hasClient) return `No write is lost, because no client is on the side of ${subjects(masters)}. To see a loss, cut off a client too.`;
+  const isReplaced = run.elections.some(({ master, winner, to }) => to > ms && winner !== null && masters.includes(master ?? ""));
+  return isReplaced ? "" : `No write is lost, because no replica replaces ${subjects(masters)}.`;
 }

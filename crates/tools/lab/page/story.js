@@ -2,6 +2,7 @@
 
 import { add, addButton, clock } from "lab/dom.js";
 import { explanationsFor } from "lab/glossary.js";
+import { asTyped } from "lab/operations.js";
 import { timeOf } from "lab/play.js";
 
 /** @typedef {import("./types.js").Line} Line */
@@ -127,7 +128,7 @@ function drawSteps(parent, steps, goTo) {
     add(item, "i", { "aria-hidden": "true" }, SIGNS[step.mark]);
     const text = add(item, "span");
     if (subjectOf(step)) add(text, "b", {}, subjectOf(step));
-    text.append(`${step.what} `);
+    text.append(`${asTyped(step.what)} `);
     const reason = reasonOf(step);
     if (reason) add(text, "small", {}, reason);
   }

@@ -10,7 +10,6 @@ export const calm = matchMedia("(prefers-reduced-motion: reduce)");
  * What the page does as time passes.
  * @typedef {object} Listeners
  * @property {() => void} moved another moment is to be shown
- * @property {() => void} rested time stands still
  * @property {() => void} ended play has ended, because nothing more happens
  * @property {() => number} stop where time has to stop next; Infinity if nowhere
  */
@@ -52,7 +51,6 @@ export class Transport {
     this.isPlaying = this.isOver = false;
     this.goal = null;
     byId("play").textContent = "Play";
-    this.listeners.rested();
   }
 
   toggle() {

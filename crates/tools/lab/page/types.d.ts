@@ -322,7 +322,9 @@ export interface LessonStep {
   /** The events since the last stop, and what programs printed. */
   happened?: string[];
   programs?: string[];
-  shows?: { side: string; lines: string[] } | null;
+  shows?: { side: string; lines: string[]; legend: string } | null;
+  /** The message whose gossip it waits for, with a label for each row. */
+  message?: { title: string; rows: [string, string][] } | null;
   question?: { asks: string; answers: { says: string; right: boolean; reply: string }[] } | null;
   tries?: string[];
 }
@@ -359,6 +361,8 @@ export interface Start {
   exercises: { name: string; title: string }[];
   /** Each explanation with the words that it is for. */
   glossary: [string[], string][];
+  /** By setting that is a time: the unit of a bare number. */
+  units: Record<string, string>;
   /** The versions that a node can be: their names in scenarios, and what they stand for. */
   servers: [string, string][];
   /** The address at which shared links point. */

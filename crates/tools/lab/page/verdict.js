@@ -16,8 +16,10 @@ export class Verdict {
     this.run = null;
     this.choose = (/** @type {number} */ ms) => {
       seek(ms);
-      if (byId("outcome").popover) byId("outcome").hidePopover();
-      else byId("now").scrollIntoView({ block: "end" });
+      if (byId("outcome").popover) return byId("outcome").hidePopover();
+      byId("now").scrollIntoView({ block: "end" });
+      // In a narrow window the ring is below the controls, not above them.
+      byId("ring").scrollIntoView({ block: "nearest" });
     };
     this.width = 0;
     new ResizeObserver(() => byId("plots").clientWidth !== this.width && requestAnimationFrame(() => this.drawPlots())).observe(byId("plots"));
@@ -32,7 +34,7 @@ export class Verdict {
     const isDoubtful = verdict === "vacuous" || verdict === "unknown" || (verdict === "passed" && !answer.rows.every((row) => row.fine));
     const [sign, mark] = isDoubtful ? ["–", "warn"] : verdict === "passed" ? ["✓", "good"] : ["✗", "bad"];
     const word = verdict === "vacuous" ? "inconclusive" : verdict;
-    byId("verdict").textContent = `${sign} The whole run: ${[...costsOf(run), verdict === "vacuous" ? `${word}: ${reason}` : reason].join("; ")}`;
+    byId("verdict").textContent = `${sign} The whole run: ${[...costsOf(run, reason), verdict === "vacuous" ? `${word}: ${reason}` : reason].join("; ")}`;
     byId("result-words").textContent = `${sign} ${word}: ${missed ? reason : run.headline}`;
     byId("verdict").className = byId("result-words").className = mark;
     if (run.subject) drawSubject(run.subject);
@@ -93,14 +95,15 @@ function drawRows(rows) {
 /**
  * The figures of the answer that are not zero, in a few words each.
  * @param {Run} run
+ * @param {string} reason for the verdict, which follows them and may give the lost writes itself
  */
-function costsOf({ answer: { down_ms: down, still_down: isStillDown, requests, lost_writes: lost, rows } }) {
+function costsOf({ answer: { down_ms: down, still_down: isStillDown, requests, lost_writes: lost, rows } }, reason) {
   const has = (/** @type {string} */ label) => rows.some((row) => row.label === label && !row.fine);
   return [
     down && `down for ${(down / 1000).toLocaleString("en", { maximumSignificantDigits: 3 })} s${isStillDown ? ", and still down" : ""}`,
     has("no writes") && "a time without writes",
     requests?.not_served && `${counted(requests.not_served, "request")} not served`,
-    lost && `${counted(lost, "acknowledged write")} lost`,
+    lost && !` ${reason}`.includes(` ${counted(lost, "acknowledged write")}`) && `${counted(lost, "acknowledged write")} lost`,
     has("evicted") && "keys were evicted",
     has("failed") && "an operation failed",
     has("weaknesses") && "a known weakness of real servers",

@@ -3,6 +3,7 @@
 import { add, addButton, byId, clock } from "lab/dom.js";
 import { explanationsFor } from "lab/glossary.js";
 import { drawGoals } from "lab/goals.js";
+import { drawEpochs } from "lab/lesson-exhibits.js";
 import { isPing, messageInWords } from "lab/messages.js";
 import { drawNewsChoice, drawSpread, hopsAt, latestNews } from "lab/news.js";
 import { isRecorded } from "lab/recorded-page.js";
@@ -38,6 +39,8 @@ const VIEWS = [
   { id: "Beliefs", title: "", has: () => true },
   { id: "Slots", title: "Slot owners, according to each node", has: () => true, draw: drawSlots },
   { id: "Nodes", title: "Role and epochs of each node, in its own view", has: () => true, draw: drawNodes },
+  // Only a lesson shows this one: it is a part of "Nodes".
+  { id: "Epochs", title: "The epochs of each running node", has: () => false, draw: drawEpochs },
   NEWS,
   MESSAGES,
   GOALS,
@@ -79,15 +82,26 @@ export class Views {
     if (!this.chosen.has(run)) this.chosen = VIEWS[0];
     byId("views").replaceChildren();
     for (const view of VIEWS.filter((view) => view.has(run))) {
-      const choose = () => {
-        this.isPinned = true;
-        this.rumour = latestNews(run, this.ms);
-        this.choose(view);
-        this.actions.changed();
-      };
-      addButton(byId("views"), view.id, choose, { "aria-pressed": "false" });
+      addButton(byId("views"), view.id, () => this.pin(view.id), { "aria-pressed": "false" });
     }
     this.choose(this.chosen);
+  }
+
+  /** The name of the reader's view, for a link; nothing if that is the usual one. */
+  get linked() {
+    const view = this.own ?? this.chosen;
+    return this.isPinned || view !== VIEWS[0] ? view.id : undefined;
+  }
+
+  /** Shows the view that the reader has chosen, if the run has it. @param {string} id */
+  pin(id) {
+    const { run } = this;
+    const view = VIEWS.find((it) => it.id === id);
+    if (!run || !view?.has(run)) return;
+    this.isPinned = true;
+    this.rumour = latestNews(run, this.ms);
+    this.choose(view);
+    this.actions.changed();
   }
 
   /** Shows the output of the reader's commands. */
@@ -182,12 +196,14 @@ function firstView(run, { from, scenario: { exercise } }) {
  * @param {Stage} stage
  * @param {Actions["open"]} open
  */
-function listMessages(parent, { run, traffic, ms, plays }, open) {
+function listMessages(parent, { run, states, traffic, ms, plays }, open) {
   parent.replaceChildren();
   if (plays) return void add(parent, "p", {}, "Pause the run to open one.");
   if (traffic.isLoading(ms)) return;
   if (run.messagesEnd !== null && ms >= run.messagesEnd) return void add(parent, "p", {}, `This run has too many: those after ${clock(run.messagesEnd)} are not kept.`);
-  const packets = traffic.around(ms, 0).sort((a, b) => Number(isPing(a[4])) - Number(isPing(b[4])) || a[2] - b[2] || a[3] - b[3]);
+  // Those that can decide something come first: a vote request to a node without a vote cannot.
+  const rankOf = (/** @type {import("./types.js").Packet} */ [, , , to, kind]) => (isPing(kind) ? 2 : Number(kind === "auth-req" && !states[to]?.slots));
+  const packets = traffic.around(ms, 0).sort((a, b) => rankOf(a) - rankOf(b) || a[2] - b[2] || a[3] - b[3]);
   const list = add(parent, "div", { class: "deeds flights" }, packets.length ? "" : "None at this moment.");
   for (const packet of packets) addButton(list, messageInWords(packet, run.nodes), () => open(packet));
 }
@@ -212,7 +228,7 @@ function drawSlots(parent, { run, states, shards }) {
 function drawNodes(parent, { run, states }) {
   const table = add(parent, "table");
   const head = add(table, "tr");
-  for (const title of ["node", "role", "cluster", "config epoch", "current epoch", "slots"]) add(head, "th", { scope: "col" }, title);
+  for (const title of ["node", "role", "cluster", "config epoch", "current epoch", "last vote", "slots"]) add(head, "th", { scope: "col" }, title);
   states.forEach((state, place) => {
     const row = add(table, "tr");
     add(row, "th", { scope: "row" }, run.nodes[place]);
@@ -221,9 +237,9 @@ function drawNodes(parent, { run, states }) {
     add(row, "td", {}, words[state.process] || role);
     if (state.process !== "runs") return;
     add(row, "td", { class: state.ok ? "" : "bad" }, state.ok ? "up" : "down");
-    for (const number of [state.epoch, state.newest, state.slots]) add(row, "td", {}, String(number));
+    for (const number of [state.epoch, state.newest, state.voted, state.slots]) add(row, "td", {}, String(number));
   });
-  for (const text of explanationsFor("config epoch, current epoch")) add(parent, "p", {}, text);
+  for (const text of explanationsFor("config epoch, current epoch, last vote")) add(parent, "p", {}, text);
 }
 
 /**

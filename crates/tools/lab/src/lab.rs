@@ -4,6 +4,8 @@
 //! a replay, which stands at the last moment whose requests were asked for: the next moment is usually a later one. None
 //! of this changes an answer: the same request always has the same answer.
 
+use rcsim_protocol::Settings;
+use rcsim_protocol::settings::Unit;
 use rcsim_protocol::version::Version;
 use rcsim_runner::RunReplay;
 use rcsim_scenario::{CommandLine, Scenario};
@@ -110,6 +112,7 @@ impl Lab {
         start["lessons"] = lessons.map(titled).collect::<Result<Value, String>>()?;
         start["exercises"] = BUILT_IN.iter().map(titled).collect::<Result<Value, String>>()?;
         start["glossary"] = lesson::glossary::to_json();
+        start["units"] = time_units();
         let pieces = PIECES.iter().filter(|(name, ..)| has(name));
         start["pieces"] = pieces
             .map(|(name, title, about)| json!({ "name": name, "title": title, "about": about }))
@@ -145,7 +148,7 @@ impl Lab {
             // Lessons and replays cannot be broken off, so they stay within a run that has ended in time.
             Request::Lesson(of) => {
                 let RunInput { scenario, seed } = &self.run(of, go_on)?.of;
-                Ok(json!({ "steps": lesson::steps(scenario, *seed) }))
+                Ok(json!({ "steps": lesson::steps(scenario, *seed), "marks": lesson::legend::MARKS }))
             }
             Request::Packets(of, from_ns, until_ns) => {
                 let run = self.run(of.clone(), go_on)?;
@@ -214,6 +217,16 @@ impl Lab {
         self.replays.push(fitting.unwrap_or_else(|| (of.clone(), TrafficReplay::new(of))));
         &mut self.replays.last_mut().expect("it has just been added").1
     }
+}
+
+/// For each setting that is a time, the unit of a bare number.
+fn time_units() -> Value {
+    let units = Settings::names().filter_map(|directive| match directive.unit {
+        Unit::Milliseconds => Some((directive.name, "ms")),
+        Unit::Seconds => Some((directive.name, "s")),
+        _ => None,
+    });
+    units.collect()
 }
 
 /// Drops the first entries of a list until at most `count` are left.

@@ -7,6 +7,8 @@
 //! | [`question`] | questions in ordinary words, and their answers |
 //! | [`focus`] | the events that a step discusses |
 //! | [`glossary`] | what the words mean |
+//! | [`gossip`] | the message that a step opens |
+//! | [`legend`] | what the marks and the tables mean |
 //! | `topics` | answers to general questions, such as those in the titles of the lessons |
 
 use rcsim_observe::{Event, Names, Record, Summary};
@@ -15,11 +17,14 @@ use rcsim_runner::{Lesson, NoStop, lesson_observed};
 use rcsim_scenario::{Moment, Scenario, Span};
 use serde_json::{Value, json};
 
+use self::gossip::{GossipWatch, OpenedGossip};
 use crate::frames::millis;
 
 pub mod experiment;
 pub mod focus;
 pub mod glossary;
+pub mod gossip;
+pub mod legend;
 pub mod question;
 mod topics;
 
@@ -73,19 +78,20 @@ fn is_told(record: &Record, run: &Summary) -> bool {
     !is_input && sentence(&record.event, &run.names, &run.faults).interest == Interest::Story
 }
 
-/// Runs a lesson, and notes who told whom.
-fn with_tellers(scenario: &Scenario, seed: u64) -> (Lesson, Tellers) {
-    let mut tellers = Tellers::default();
-    let mut lesson = lesson_observed(scenario, seed, &mut tellers);
+/// Runs a lesson. Also returns who told whom, and the message that each step opens.
+fn with_gossip(scenario: &Scenario, seed: u64) -> (Lesson, Tellers, Vec<Option<OpenedGossip>>) {
+    let mut watch = GossipWatch::default();
+    let mut lesson = lesson_observed(scenario, seed, &mut watch);
     focus::name_lost_replies(scenario, &mut lesson.run);
-    (lesson, tellers)
+    let messages = watch.opened(&scenario.lesson, &lesson);
+    (lesson, watch.tellers, messages)
 }
 
 /// The steps of a lesson, each with the moment at which it stops the run.
 pub(crate) fn steps(scenario: &Scenario, seed: u64) -> Value {
     // The same order as in a terminal: first the random faults are drawn, then the run is made.
-    let (lesson, tellers) = with_tellers(&rcsim_runner::plan(scenario, seed), seed);
-    let steps = scenario.lesson.iter().zip(&lesson.stops).map(|(step, stop)| {
+    let (lesson, tellers, messages) = with_gossip(&rcsim_runner::plan(scenario, seed), seed);
+    let steps = scenario.lesson.iter().zip(&lesson.stops).zip(messages).map(|((step, stop), message)| {
         let stop = match stop {
             Ok(stop) => stop,
             Err(missed) => return json!({ "t": null, "says": [why_missed(*missed, &step.moment)] }),
@@ -96,7 +102,7 @@ pub(crate) fn steps(scenario: &Scenario, seed: u64) -> Value {
         let section = LessonSection { run, tellers: &tellers, records, until_ns, width: usize::MAX };
         let shows = step.shows.map(|side| {
             let lines = rcsim_report::aspect(side, &stop.state, &run.names);
-            json!({ "side": side.word(), "lines": lines })
+            json!({ "side": side.word(), "lines": lines, "legend": legend::of_table(side) })
         });
         let question = step.question.as_ref().map(|question| {
             let answers = question.answers.iter().map(
@@ -111,6 +117,7 @@ pub(crate) fn steps(scenario: &Scenario, seed: u64) -> Value {
             "happened": section.events(&Plain),
             "programs": section.programs(&Plain),
             "shows": shows,
+            "message": message.map(|it| json!({ "title": it.title, "rows": it.rows })),
             "question": question,
             "tries": step.tries,
         })

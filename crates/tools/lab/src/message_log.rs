@@ -3,14 +3,16 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use rcsim_observe::{MessageReceipt, MessageStep, Names, Packet, Place, Summary};
+use rcsim_observe::{EventKind, MessageReceipt, MessageStep, Names, Packet, Place, Record, Summary};
 use rcsim_protocol::bus::{Body, Message};
+use rcsim_protocol::phrases::{agreeing, enumerated};
 use rcsim_protocol::{NodeFlags, NodeIx};
 use rcsim_report::sentence;
 use rcsim_scenario::{Action, Scenario, Span, When};
 use serde_json::{Value, json};
 
 use crate::frames::millis;
+use crate::lesson::gossip::OpenedGossip;
 
 /// The most messages that are kept, at about 400 bytes each.
 const MOST: usize = 200_000;
@@ -90,6 +92,33 @@ impl MessageLog {
         }))
     }
 
+    /// The message with gossip that caused an event, if one did.
+    pub(crate) fn gossip_behind(&self, record: &Record, run: &Summary) -> Option<OpenedGossip> {
+        let (logged, receipt) = self.messages.iter().rev().find_map(|logged| {
+            let receipt = logged.receipt.as_ref()?;
+            // The record is later than the receipt if the node has waited for its disk.
+            let is_there = record.place == Some(receipt.place) && receipt.at_ns <= record.at_ns;
+            (is_there && receipt.events.contains(&record.event)).then_some((logged, receipt))
+        })?;
+        if logged.gossip.is_empty() {
+            return None;
+        }
+        let Packet { from, to, kind, sent_ns, .. } = logged.packet;
+        let names = Names { now_ns: Some(sent_ns), ..run.names.clone() };
+        let receiver = names.place(to);
+        // The receiver's bookkeeping would distract from the news.
+        let mut receipt = receipt.clone();
+        receipt.events.retain(|event| event.kind() != EventKind::ConfigSaved);
+        let sender = fields(&logged.message, &names).into_iter().take(1);
+        let gossip = gossip_in_words(&logged.gossip, &names).into_iter().map(|words| ("gossip", words));
+        let effects =
+            changes(&receipt, run).into_iter().map(|change| ("effect", format!("{receiver} {change}")));
+        Some(OpenedGossip {
+            title: format!("The {} from {} to {receiver}", kind.name().to_uppercase(), names.place(from)),
+            rows: sender.chain(gossip).chain(effects).collect(),
+        })
+    }
+
     /// The start and the `skip` of a network fault that hits just this message.
     ///
     /// An exercise is judged on other seeds too, where times differ. There a rare message is counted from the
@@ -141,6 +170,18 @@ fn fields(Message { header, body }: &Message, names: &Names) -> Vec<(&'static st
         _ => {}
     }
     fields
+}
+
+/// A clause for each opinion in a message's gossip, such as `n2 and n5 are healthy`.
+fn gossip_in_words(gossip: &[(NodeIx, NodeFlags)], names: &Names) -> Vec<String> {
+    let mut nodes_by_opinion: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+    for (node, flags) in gossip {
+        nodes_by_opinion.entry(opinion(*flags)).or_default().push(names.node(*node));
+    }
+    let clauses = nodes_by_opinion.iter().map(|(opinion, nodes)| {
+        format!("{} {} {opinion}", enumerated(nodes, "and"), agreeing(nodes.len(), "is", "are"))
+    });
+    clauses.collect()
 }
 
 fn opinion(flags: NodeFlags) -> &'static str {

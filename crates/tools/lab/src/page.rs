@@ -76,6 +76,7 @@ files! {
     "/lanes.js" SCRIPT "lanes.js"
     "/layout.js" SCRIPT "layout.js"
     "/lecture.js" SCRIPT "lecture.js"
+    "/lesson-exhibits.js" SCRIPT "lesson-exhibits.js"
     "/lesson.js" SCRIPT "lesson.js"
     "/link.js" SCRIPT "link.js"
     "/losses.js" SCRIPT "losses.js"
@@ -97,6 +98,7 @@ files! {
     "/plan.js" SCRIPT "plan.js"
     "/play.js" SCRIPT "play.js"
     "/plots.js" SCRIPT "plots.js"
+    "/progress.js" SCRIPT "progress.js"
     "/question.js" SCRIPT "question.js"
     "/questions.js" SCRIPT "questions.js"
     "/recorded-page.js" SCRIPT "recorded-page.js"
@@ -172,8 +174,10 @@ pub fn import_map() -> &'static str {
 /// ```
 pub fn one_file(modules: &[(&str, &str)], embedded: &[(&str, &[u8])], packing: Packing) -> String {
     let own = FILES.iter().filter(|file| file.kind == SCRIPT).map(|file| (&file.path[1..], file.text));
+    let own = own.map(|(name, text)| (name, without_comments(text)));
+    let given = modules.iter().map(|(name, text)| (*name, (*text).to_owned()));
     let modules: Map<String, Value> =
-        own.chain(modules.iter().copied()).map(|(name, text)| (name.to_owned(), text.into())).collect();
+        own.chain(given).map(|(name, text)| (name.to_owned(), text.into())).collect();
     let modules = to_bytes(&Value::Object(modules));
     let embedded = std::iter::once(("modules", modules.as_slice())).chain(embedded.iter().copied());
     let data: String = embedded.map(|(name, bytes)| element(name, bytes, packing)).collect();
@@ -191,6 +195,23 @@ pub fn beginning() -> &'static str {
     let page = FILES[0].text;
     let end = page.find("</title>").expect("the page has a title");
     &page[..end]
+}
+
+/// A module of the page without the comments that fill whole lines. Its lines keep their
+/// numbers. No module has such a line inside a string.
+fn without_comments(module: &str) -> String {
+    let mut code = String::new();
+    let mut is_in_block = false;
+    for line in module.lines() {
+        let words = line.trim();
+        is_in_block |= words == "/**";
+        if !is_in_block && !words.starts_with("//") {
+            code.push_str(line);
+        }
+        is_in_block &= !words.ends_with("*/");
+        code.push('\n');
+    }
+    code
 }
 
 /// Data as an element that no byte of them can end.
@@ -219,6 +240,12 @@ mod tests {
         let page = one_file(&[("engine.js", hostile)], &[("x", b"</script>\0\xff")], Packing::Quick);
         assert_eq!(page.matches("</script>").count(), 3, "the modules, the data, and the start");
         assert!(!page.contains("<!--") && !page.contains("src=\"") && !page.contains("href=\"style"));
+    }
+
+    #[test]
+    fn only_whole_lines_of_comment_are_left_out() {
+        let module = "// a\n/**\n * b\n */\n/** @type {T} */ (c).d = \"//\";\n  * 2;\n";
+        assert_eq!(without_comments(module), "\n\n\n\n/** @type {T} */ (c).d = \"//\";\n  * 2;\n");
     }
 
     #[test]

@@ -90,6 +90,7 @@ impl FinishedRun {
         for hit in &hits {
             without_hits.to_mut().records.retain(|record| !hit.replaces(record));
         }
+        self.drop_final_repairs(&mut without_hits, end_ns);
         let lines = story(&without_hits, Interest::Story);
         let shown = lines.iter().filter(|line| line.at_ns <= end_ns);
         let losses = loss_groups(run, end_ns);
@@ -135,6 +136,17 @@ impl FinishedRun {
             told.extend(results);
         }
         told
+    }
+
+    /// At the end of the scenario, the run ends all faults to judge the recovery. If the page stops there, those ends would
+    /// give a duration to a fault that the reader has chosen to leave.
+    fn drop_final_repairs(&self, run: &mut Cow<'_, Summary>, end_ns: u64) {
+        let from_ns = end_ns.max(self.of.scenario.until.as_nanos());
+        let is_final =
+            |record: &Record| record.at_ns >= from_ns && matches!(record.event, Event::FaultEnded { .. });
+        if run.records.iter().any(is_final) {
+            run.to_mut().records.retain(|record| !is_final(record));
+        }
     }
 
     fn line(&self, line: &StoryLine) -> Value {

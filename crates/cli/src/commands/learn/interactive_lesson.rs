@@ -7,7 +7,7 @@ use std::process::{Command, Stdio};
 
 use rcsim_lab::lesson::experiment::Position;
 use rcsim_lab::lesson::question::{self, ReaderQuestion};
-use rcsim_lab::lesson::{glossary, without_words};
+use rcsim_lab::lesson::{glossary, legend, without_words};
 use rcsim_observe::{Aspect, Process};
 use rcsim_report::{Interest, Paint, Style, aspect_within, wrap};
 use rcsim_runner::{LessonStop, NoStop};
@@ -22,6 +22,9 @@ use crate::exit::CommandError;
 use crate::input::arguments::{LearnArguments, ScenarioArguments};
 use crate::input::source::{self, ScenarioSource};
 use crate::output::terminal::{Ansi, Terminal};
+
+/// The folder of the built-in examples, whose name suggests that they are lessons.
+const EXAMPLES: &str = "lessons/";
 
 /// Above a lesson that is not the original one.
 const CHANGED: &str = "You have changed this lesson's scenario. Its text and questions fit only the original run, so only the \
@@ -65,8 +68,10 @@ impl<'r> InteractiveLesson<'r> {
                 let message = format!("{name} is an exercise, not a lesson; open it with `rcsim lab {name}`");
                 return Err(CommandError::Message(message));
             }
-            let help = "`rcsim learn` lists the lessons, and `rcsim run` runs this scenario";
-            return Err(CommandError::Message(format!("{name} has no lesson steps; {help}")));
+            let what = if name.starts_with(EXAMPLES) { "is an example, and has" } else { "has" };
+            return Err(CommandError::Message(format!(
+                "{name} {what} no lesson steps; run it with `rcsim run {name}`, or list the lessons with `rcsim learn`"
+            )));
         }
         let original = source::scenario(source, &ScenarioArguments::default(), &Terminal::silent());
         let is_changed = original.is_ok_and(|original| original != (scenario.clone(), seed));
@@ -83,6 +88,7 @@ impl<'r> InteractiveLesson<'r> {
         let about = self.now.scenario.description.as_deref().unwrap_or_default();
         let mut title = vec![vec![Ansi.paint(Style::Heading, &self.now.scenario.name)]];
         title.extend(wrapped(about, screen));
+        title.extend(wrapped(legend::MARKS, screen));
         title.extend(self.is_changed.then(|| wrap(CHANGED, screen.text_width, "")));
         title
     }
@@ -93,7 +99,7 @@ impl<'r> InteractiveLesson<'r> {
         let warning = if self.is_changed { format!("{CHANGED}\n\n") } else { String::new() };
         let pages = (0..self.now.scenario.lesson.len()).map(|step| self.page(step).markdown());
         let pages = pages.collect::<Vec<_>>().join("\n");
-        format!("## {}\n\n{about}\n\n{warning}{pages}", self.now.scenario.name)
+        format!("## {}\n\n{about}\n\n{}\n\n{warning}{pages}", self.now.scenario.name, legend::MARKS)
     }
 
     /// Prints the whole lesson with the answers.
@@ -224,7 +230,11 @@ impl<'r> InteractiveLesson<'r> {
         // Where no text fits the run, the events have to tell the story.
         let has_no_text = self.is_changed || self.now.numbers[step].is_none();
         let is_verbose = self.terminal.level.is_some_and(|level| level > Interest::Story);
+        let steps = &self.now.scenario.lesson;
+        let is_new = |table: &Aspect| steps[..step].iter().all(|earlier| earlier.shows != Some(*table));
         LessonPage {
+            message: self.now.messages[step].as_ref(),
+            legend: steps[step].shows.filter(is_new).map(legend::of_table),
             has_all_events: has_no_text || is_verbose,
             lesson: &self.now.lesson,
             tellers: &self.now.tellers,

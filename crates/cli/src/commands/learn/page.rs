@@ -1,8 +1,9 @@
 //! Formats a step of a lesson, for a terminal or as Markdown.
 
-use rcsim_lab::lesson::focus::is_discussed;
-use rcsim_lab::lesson::why_missed;
-use rcsim_report::{LessonSection, Paint, Plain, Style, Tellers, aspect, aspect_within, wrap};
+use rcsim_lab::lesson::focus::{is_discussed, is_first_owner};
+use rcsim_lab::lesson::gossip::OpenedGossip;
+use rcsim_lab::lesson::{legend, why_missed};
+use rcsim_report::{LessonSection, Paint, Plain, Style, Tellers, aspect_within, wrap};
 use rcsim_runner::{Lesson, LessonStop, NoStop};
 use rcsim_scenario::{Answer, LessonStep, Question};
 
@@ -19,6 +20,10 @@ pub(super) struct LessonPage<'p> {
     /// Its number, and how many the lesson has; `None` for a stop after an action of the reader.
     pub(super) number: Option<(usize, usize)>,
     pub(super) step: &'p LessonStep,
+    /// The message that the step opens.
+    pub(super) message: Option<&'p OpenedGossip>,
+    /// How to read its table, unless an earlier step has shown such a table.
+    pub(super) legend: Option<&'static str>,
     /// Whether the page shows all events, instead of those that its step discusses.
     pub(super) has_all_events: bool,
 }
@@ -48,7 +53,19 @@ impl LessonPage<'_> {
 
     fn events(&self, section: &LessonSection<'_>, paint: &dyn Paint) -> Vec<String> {
         let run = &self.lesson.run;
-        section.chosen_events(paint, &|record| self.has_all_events || is_discussed(self.step, record, run))
+        section.chosen_events(paint, &|record| {
+            (self.has_all_events && !is_first_owner(record)) || is_discussed(self.step, record, run)
+        })
+    }
+
+    /// The table of the step; empty if it has none.
+    fn table(&self, stop: &LessonStop, width: usize) -> Vec<String> {
+        let Some(side) = self.step.shows else { return Vec::new() };
+        let names = &self.lesson.run.names;
+        let mut lines = aspect_within(side, &stop.state, names, width);
+        lines
+            .extend(legend::masters_in(side, &stop.state, names).iter().flat_map(|it| wrap(it, width, "  ")));
+        lines
     }
 
     fn says(&self) -> String {
@@ -71,8 +88,9 @@ impl LessonPage<'_> {
         let section = self.section(stop, screen.width);
         parts.extend([self.events(&section, &Ansi), section.programs(&Ansi)]);
         parts.extend(wrapped(&self.says(), screen));
-        let names = &self.lesson.run.names;
-        parts.extend(self.step.shows.map(|side| aspect_within(side, &stop.state, names, screen.width)));
+        parts.extend(self.message.map(|message| message.lines(screen.width)));
+        parts.extend(wrapped(self.legend.unwrap_or_default(), screen));
+        parts.push(self.table(stop, screen.width));
         parts.extend(self.step.question.iter().flat_map(|question| asked(question, answered, screen)));
         if !self.step.tries.is_empty() {
             let commands = self.step.tries.iter().map(|command| format!("  {command}"));
@@ -91,8 +109,9 @@ impl LessonPage<'_> {
         );
         parts.push(self.says().replace('\n', "\n\n"));
         if let Some(stop) = stop {
-            let table = self.step.shows.map(|side| aspect(side, &stop.state, &self.lesson.run.names));
-            parts.push(block(&table.unwrap_or_default()));
+            parts.extend(self.message.map(|message| block(&message.lines(usize::MAX))));
+            parts.extend(self.legend.map(str::to_owned));
+            parts.push(block(&self.table(stop, usize::MAX)));
             parts.extend(self.step.question.iter().flat_map(question));
             if !self.step.tries.is_empty() {
                 parts.extend(["Try:".to_owned(), block(&self.step.tries)]);

@@ -52,7 +52,7 @@ const LESSONS: [(u32, &[&str]); 9] = [
     (2, &["gossip"]),
     (3, &["PFAIL", "node timeout"]),
     (4, &["FAIL", "majority"]),
-    (5, &["election", "promotion", "rank", "replica"]),
+    (5, &["election", "promotion", "rank", "replica", "last vote", "nodes.conf"]),
     (6, &["minority", "CLUSTERDOWN"]),
     (8, &["epoch", "config epoch"]),
     (9, &["offset"]),

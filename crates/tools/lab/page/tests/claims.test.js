@@ -16,6 +16,8 @@ class Stop {
     this.trace = trace;
     this.t = t;
     this.packets = packets;
+    /** The message that the step opens, with semicolons between its rows. */
+    this.message = "";
     this.states = new StateHistory(run).at(t);
     this.running = this.states.filter((it) => it.process === "runs");
     this.printed = run.programs.findLast((it) => it.t <= t)?.printed ?? "";
@@ -48,13 +50,13 @@ const CLAIMS = [
   ],
   [
     { "It knows only itself, and no other node knows it": (s) => s.think("e1", "-") === 6 && s.node("e1").thinks === "------." },
-    { "n1 lists it under a random ID": (s) => s.who("node-added") === "n1" && !s.who("node-added", { subject: "e1" }) },
+    { "n1 still does not know it": (s) => s.think("e1", "-") === 6, "under a temporary, random ID": (s) => s.who("node-added") === "n1" && !s.who("node-added", { subject: "e1" }) },
     { "other five nodes have never heard": (s) => s.think("e1", "-") === 5, "✓any node that has heard": (s) => s.run.nodes.filter((it) => s.at(20_000).toldBy(it).length).length > 1 },
-    { "n1 has told n4 about e1, and now n4 tells n6": (s) => `${s.toldBy("n1")} ${s.toldBy("n4")}` === "n4 n6" },
+    { "n1 has told n4 about e1, and now n4 tells n6": (s) => `${s.toldBy("n1")} ${s.toldBy("n4")}` === "n4 n6", "e1 happens to be among them": (s) => /from n4 to n6.*gossip,[^;]*e1/.test(s.message) },
     {
       "in less than two seconds": (s) => s.at(12_000).think("e1", "o") === 6,
       "n4 told three of the five": (s) => s.toldBy("n4").length === 3,
-      "about 4 seconds with 20 nodes, with 50, and with 100": () => [10, 25, 50].every((masters) => Math.abs(newsTakesMs(masters) - 4000) < 1500),
+      "after 2.3 seconds with 6 nodes, 4.0 seconds with 20, 4.0 seconds with 50, and 3.7 seconds with 100": () => [3, 10, 25, 50].map(newsTakesSeconds).join() === "2.3,4.0,4.0,3.7",
       "each node sends about 10 kB per second": () => sendsAbout(10),
       "With 100 nodes, each sends about 150 kB": () => sendsAbout(150, "--set", "cluster.masters=50"),
       "only about 33 kB per second": () => sendsAbout(33, "--set", "cluster.masters=50", "--set", "cluster-node-timeout=15s"),
@@ -65,24 +67,41 @@ const CLAIMS = [
     { "n5 is paused": (s) => s.node("n5").process === "paused", "timeout of 5 seconds": (s) => s.run.timeout === 5000, "✓n5 is up": (s) => s.at(s.t + 1000).think("n5", "o") === 5 },
     { "One node has waited for the whole node timeout": (s) => s.think("n5", "P") === 1 && s.since("paused") > 5000 },
     { "only some of the nodes": (s) => s.think("n5", "P") && s.think("n5", "o"), "✓n5 has to answer a ping from n2": (s) => s.node("n2").thinks[4] === "P" && s.at(s.t + 100).who("pfail-cleared", { node: "n2" }) },
-    { "every PFAIL flag is gone": (s) => s.think("n5", "o") === 5 && !s.who("election-started"), "took no slot down": (s) => !s.run.answer.down_ms },
+    { "every PFAIL flag is gone": (s) => s.think("n5", "o") === 5 && !s.who("election-started"), "made no key unavailable": (s) => !s.run.answer.down_ms },
   ],
   [
     { "one of five masters": (s) => s.running.filter((it) => it.master).length === 4, "✓three": (s) => s.at(45_000).events("fail")[0].needed === 3 },
     { "one node has flagged n1": (s) => s.think("n1", "P") === 1 },
-    { "n3 now has reports from a majority": (s) => s.who("fail") === "n3" },
+    { "n5 tells n3 that n5 suspects n1": (s) => /from n5 to n3.*n1 is PFAIL/.test(s.message), "two of the three reports": (s) => s.who("fail-quorum-missing", { node: "n3", have: 2, needed: 3 }) && !s.who("fail") },
+    {
+      "The report of n4 is the third": (s) => /from n4 to n3.*n1 is PFAIL/.test(s.message) && s.who("fail") === "n3",
+      "n2 also suspects n1, but its report has not reached n3": (s) => s.node("n2").thinks[0] === "P" && !s.who("failure-report", { node: "n3", reporter: "n2" }),
+      "n8 is a replica": (s) => s.node("n8").thinks[0] === "P" && !s.node("n8").master,
+    },
     { "Every node accepts the FAIL": (s) => s.think("n1", "F") === 9 && s.isDown(), "more than five seconds": (s) => s.since("fail") < 10 && s.since("crashed") > 5010 },
   ],
   [
     { "Either of its replicas, n4 or n7": (s) => s.think("n1", "F") && s.masterOf("n4") + s.masterOf("n7") === "n1n1", "which is 9 so far": (s) => s.running.every((it) => it.newest === 9) },
-    { "these two have the same data": (s) => s.events("election-scheduled", { offset: s.events("election-scheduled")[0].offset }).length === 2, "✓so that the replica with the newest data": (s) => s.events("election-scheduled", { rank: 0 }).filter((it) => it.delay_ms < 1000).length === 2 },
+    { "n4, which now hears everything half a second late": (s) => Math.abs(s.at(30_000).since("promoted") - s.at(30_000).since("reconfigured", { node: "n4" }) - 500) < 20, "these two have the same data": (s) => s.events("election-scheduled", { offset: s.events("election-scheduled")[0].offset }).length === 2, "✓so that the replica with the newest data": (s) => s.events("election-scheduled", { rank: 0 }).filter((it) => it.delay_ms < 1000).length === 2 },
     {
       "n7 has finished waiting first, so it raises its epoch to 10": (s) => s.who("election-started", { epoch: 10 }) === "n7",
       "Every node gets the request": (s) => s.flying("auth-req") === 7,
       "✓no, there are not enough votes": (s) => s.node("n7").majority === 2 && s.states.filter((it) => it.slots).length <= 3,
     },
-    { "two of the three masters, has voted for n7 in epoch 10": (s) => s.who("vote-received") === "n7 n7" && s.node("n7").epoch === 10, "other nodes have not heard": (s) => s.who("slots-moved") === "n7" },
-    { "Every node knows the new master": (s) => s.owners(0) === "n7" && s.isUp() && s.masterOf("n4") === "n7", "more than eight seconds": (s) => s.since("crashed") > 8000, "✓a shorter node timeout": (s) => s.since("fail") < 1000 },
+    {
+      "two of the three masters, has voted for n7 in epoch 10": (s) => s.who("vote-received") === "n7 n7" && s.node("n7").epoch === 10,
+      "The last vote of n2 and n3 is now 10": (s) => s.node("n2").voted === 10 && s.node("n3").voted === 10,
+      "other nodes have not heard": (s) => s.who("slots-moved") === "n7",
+      "✓so that a restart cannot make it vote twice": () => /a vote was sent before it was saved/.test(rcsim(["run", "course/05-a-replica-takes-over", "--without", "vote-is-durable"]).stdout),
+    },
+    {
+      "asks in epoch 10 too": (s) => s.who("election-started", { epoch: 10 }) === "n7 n4",
+      "n2 and n3 refuse, because they have already voted": (s) => s.who("vote-denied", { why: "already-voted" }) === "n2 n3",
+      "n2 has crashed and restarted in between, but it read its last vote": (s) => s.since("started", { node: "n2" }) < s.since("vote-granted", { node: "n2" }) && s.node("n2").voted === 10,
+      "n7 also refuses": (s) => s.who("vote-denied", { node: "n7", candidate: "n4" }),
+      "become a replica of n7": (s) => s.at(s.t + 500).masterOf("n4") === "n7" && s.at(45_000).who("election-won") === "n7",
+      "more than eight seconds, mostly to detect": (s) => s.since("crashed") - s.since("promoted") > 8000 && s.since("fail") < 1000,
+    },
   ],
   [
     { "You and the master n1 are together": (s) => s.run.partitions.some(({ sides }) => sides.some((it) => String(it) === "n1,you")), "✓OK": (s) => /OK/.test(s.at(23_000).printed) },
@@ -173,12 +192,17 @@ function traceOf(...words) {
 }
 
 /**
- * How long the last node of the lesson on gossip takes to learn of the new one.
+ * How long the last node of the lesson on gossip takes to learn of the new one: the median of five seeds.
  * @param {number} masters each with one replica
  */
-function newsTakesMs(masters) {
-  const trace = traceOf("course/02-gossip-spreads-the-news", "--set", `cluster.masters=${masters}`);
-  return trace.findLast((it) => it.event === "node-added" && it.subject === "e1").at_ms - 10_000;
+function newsTakesSeconds(masters) {
+  const times = ["1", "2", "3", "4", "5"].map((seed) => {
+    const trace = traceOf("course/02-gossip-spreads-the-news", "--set", `cluster.masters=${masters}`, "--set", "until=20s", "--seed", seed);
+    const informed = trace.filter((it) => it.event === "node-added" && it.subject === "e1" && it.node !== "n1");
+    assert.equal(informed.length, 2 * masters - 1);
+    return informed.at(-1).at_ms / 1000 - 10;
+  });
+  return times.sort((a, b) => a - b)[2].toFixed(1);
 }
 
 /**
@@ -199,8 +223,9 @@ test("each step and each right answer of the course is true of its run", { skip:
     const ask = (/** @type {string} */ ask, more = {}) => askEngine(page, { ask, scenario, seed, ...more });
     const [run, { steps }, trace] = [await ask("run"), await ask("lesson"), traceOf(name)];
     assert.equal(CLAIMS[number]?.length, steps.length, name);
-    for (const [index, { t, says, question }] of steps.entries()) {
+    for (const [index, { t, says, question, message }] of steps.entries()) {
       const stop = new Stop(run, trace, t, (await ask("packets", { from: t, to: t })).packets);
+      if (message) stop.message = [message.title, ...message.rows].join(";");
       const text = `${says.join(" ")} ✓${question?.answers.find((/** @type {any} */ it) => it.right).says}`;
       const claims = Object.entries(CLAIMS[number][index]);
       assert.equal(claims.some(([words]) => words.startsWith("✓")), Boolean(question), `the question of ${name}, step ${index + 1}`);

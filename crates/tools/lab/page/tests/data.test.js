@@ -123,7 +123,7 @@ test("the operator's acts have their effects, and can be undone after a link was
   await operate(page, "Rolling restart");
   await page.locator("#story").getByText(/n1 (starts|is restarted)/).waitFor({ state: "attached" });
   assert.match((await page.locator("#about-text").textContent()) ?? "", /your changes:[^]*failover FORCE to n5[^]*rolling restart/);
-  await page.evaluate(() => history.replaceState(null, "", "#"));
+  await page.evaluate(() => (location.hash = "#"));
   await seek(page, 16_000);
   await page.waitForFunction(() => location.hash.length > 20);
   await page.reload();

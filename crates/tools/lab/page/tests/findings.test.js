@@ -123,6 +123,12 @@ test("the page of a run begins with the verdict, marks the loss, and opens at it
   await page.getByRole("button", { name: `Show the cluster at ${moment}` }).click();
   assert.equal(await page.locator("#clock").textContent(), moment);
   assert.deepEqual([...errors, ...(await accessibility(page))], []);
+  for (const width of [900, 390]) {
+    await page.setViewportSize({ width, height: 800 });
+    await page.getByRole("button", { name: `Show the cluster at ${moment}` }).click();
+    const ring = await box(page, "#ring");
+    assert.ok(ring.y >= 0 && ring.y + ring.height <= 801, `at a width of ${width}, the ring begins at ${ring.y}`);
+  }
   await page.close();
 });
 

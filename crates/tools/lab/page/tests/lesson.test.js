@@ -34,12 +34,10 @@ test("a lesson asks, goes on, waits while the reader changes the run, and ends",
   await panel.getByText("The other replicas get their turn").waitFor();
 
   for (const step of [3, 4, 5]) {
-    if (step === 4) await panel.getByRole("button", { name: "Show the answer" }).click();
+    if (step > 3) await panel.getByRole("button", { name: "Show the answer" }).click();
     await panel.getByRole("button", { name: "Continue" }).click();
     await panel.getByText(`${step} of 5`).waitFor();
   }
-  await page.keyboard.press(".");
-  await panel.getByText("a master that is only slow may be replaced").waitFor();
   await panel.getByRole("button", { name: "End", exact: true }).click();
   await panel.waitFor({ state: "hidden" });
   assert.ok(await page.locator("#story-panel").isVisible());
@@ -123,7 +121,9 @@ test("the lesson on gossip opens with its subject, names the bandwidth, and lead
   await page.getByRole("button", { name: "Gossip spreads the news" }).click();
   await panel.getByText("gossip: what the sender knows").waitFor();
   assert.doesNotMatch(await panel.innerText(), /next stop|of 5/);
-  for (let press = 0; press < 6; press++) await page.keyboard.press(".");
+  for (let press = 0; press < 5; press++) await page.keyboard.press(".");
+  assert.match(await panel.locator(".gossip").innerText(), /from n4 to n6.*gossip.*e1.*n6 learns of e1/s);
+  await page.keyboard.press(".");
   assert.match(await panel.innerText(), /5 of 5.*kB per second/s);
   await panel.getByRole("button", { name: "Next: 3. PFAIL is an opinion" }).click();
   await panel.locator("h2", { hasText: "PFAIL is an opinion" }).waitFor();
@@ -145,7 +145,8 @@ test("each step of the lesson on elections shows the epoch in its text and on th
     assert.deepEqual(await overlaps(page), [], `step ${step}`);
     seen.push(await page.locator("[data-node=n2] .epoch, [data-node=n7] .epoch, #ring .carried").allTextContents());
     if (step === 4) assert.match((await page.locator("#ring").textContent()) ?? "", /n2 voted for n7 in epoch 10/);
-    if (step === 4) assert.match(await panel.innerText(), /Why do only masters vote/);
+    if (step === 5) assert.match((await page.locator("#ring").textContent()) ?? "", /refused n4: the voter has already voted in epoch 10/);
+    if (step >= 4) assert.match(await page.locator(".epochs").innerText(), /last vote\s+10\s+10\s+0/);
   }
   // At the third step, n7 and its requests to the two masters are ahead of n2.
   assert.deepEqual(seen.map((tags) => tags.join().replaceAll("epoch ", "")), ["9,9", "9,9", "9,10,10,10", "10,10", "10,10"]);

@@ -9,6 +9,10 @@ export function overlaps(page) {
     const all = (/** @type {string} */ selector) => [...document.querySelectorAll(selector)].map((it) => ({ text: it.textContent, box: it.getBoundingClientRect() }));
     const [texts, bodies, [ring]] = [all("#ring .note, #ring .status text"), all("#ring .body"), all("#ring")];
     const centre = (/** @type {DOMRect} */ box) => [box.x + box.width / 2, box.y + box.height / 2];
+    const votes = [...document.querySelectorAll(".plain #ring path.arrow.ballot")].flatMap((element) => {
+      const path = /** @type {SVGPathElement} */ (element);
+      return Array.from({ length: 40 }, (_, index) => DOMPoint.fromPoint(path.getPointAtLength((path.getTotalLength() * index) / 40)).matrixTransform(path.getScreenCTM() ?? undefined));
+    });
     /** @type {string[]} */
     const found = [];
     texts.forEach(({ text, box }, index) => {
@@ -18,6 +22,7 @@ export function overlaps(page) {
         // The box of a text has room above and below its letters.
         if (wide > 2 && high > box.height / 3) found.push(`"${text}" covers "${other.text}"`);
       }
+      if (votes.some(({ x, y }) => x > box.left && x < box.right && y > box.top + 3 && y < box.bottom - 3)) found.push(`"${text}" covers a vote`);
       for (const body of bodies) {
         const [x, y] = centre(body.box);
         if (Math.hypot(Math.max(box.left - x, 0, x - box.right), Math.max(box.top - y, 0, y - box.bottom)) < body.box.width / 2 - 1) found.push(`"${text}" covers a node`);
@@ -29,7 +34,8 @@ export function overlaps(page) {
     });
     if (all("#play")[0].box.bottom > innerHeight) found.push("Play is below the fold");
     const [lesson] = all(".plain #lesson-panel");
-    for (const { text, box } of all(".plain #lesson-panel :is(button:not(.more *), summary)")) {
+    // A step may be longer than its panel if it says so, but the way on is always in sight.
+    for (const { text, box } of all(".plain #lesson-panel :is(.way button, #lesson-panel:not(.continues) .answers button)")) {
       if (box.bottom > Math.min(innerHeight, lesson.box.bottom)) found.push(`"${text}" is below the fold`);
     }
     if (document.documentElement.scrollWidth > innerWidth) found.push("the page scrolls sideways");

@@ -80,6 +80,14 @@ test("no headline contradicts the stage in an example", { skip: Boolean(ONE_FILE
   for (const { name } of (await ask({ ask: "start" })).pieces) await checkHeadlines(await ask({ ask: "open", name }));
 });
 
+test("no example fails because the reader has resized it", { skip: Boolean(ONE_FILE) }, async () => {
+  for (const { name } of (await ask({ ask: "start" })).pieces) {
+    const plan = { ...planOf(await ask({ ask: "open", name })), size: { masters: 5, replicas: 1, zones: 0 } };
+    const { verdict, reason } = await ask({ ask: "run", scenario: scenarioOf(plan), seed: plan.seed });
+    assert.equal(verdict, "passed", `${name}: ${reason}`);
+  }
+});
+
 test("the headline of a pasted cluster says what is wrong with it", { skip: Boolean(ONE_FILE) }, async () => {
   /** @type {[string, RegExp][]} */
   const pastes = [
@@ -97,7 +105,9 @@ test("the headline of a pasted cluster says what is wrong with it", { skip: Bool
 test("the health names every master that is cut off, and from whom", { skip: Boolean(ONE_FILE) }, async () => {
   /** @type {[object[], string, string][]} */
   const cases = [
-    [[{ name: "c1", near: "n1" }], "n2, n3 cut off from clients", "n2, n3 were cut off from clients"],
+    [[{ name: "c1", near: "n1" }], "n2, n3 cut off from a client", "n2, n3 were cut off from a client"],
+    // c1 still reaches n1.
+    [[{ name: "c1", near: "n1" }, { name: "c2" }], "n1 cut off from a client", "n1 was cut off from a client"],
     [[], "n1 cut off", "n1 was cut off"],
   ];
   for (const [clients, brief, clause] of cases) {

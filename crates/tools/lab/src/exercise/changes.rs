@@ -4,11 +4,15 @@
 //! refused until someone allows it here.
 
 use rcsim_protocol::Settings;
+use rcsim_protocol::phrases::enumerated;
 use rcsim_scenario::{Exercise, LearnerAction, Pacing, Scenario, Span, Traffic};
 use serde_json::{Map, Value};
 
 /// The keys of a copy that do not count, because the lecturer's copy decides them or they do not affect a run.
 const IGNORED: [&str; 6] = ["name", "description", "lesson", "seed", "exercise", "expect"];
+
+/// The keys of a timeline entry that say when and how, not what.
+const DETAILS: [&str; 4] = ["at", "for", "as", "mode"];
 
 /// What a learner has changed.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -137,8 +141,7 @@ fn checked(mut entry: Value, exercise: &Scenario, rules: &Exercise) -> Result<Va
     let action = action_of(&entry, &exercise.node_names()).filter(|action| rules.actions.contains(action));
     let [at_ns, length_ns] =
         ["at", "for"].map(|key| Some(entry[key].as_str()?.parse::<Span>().ok()?.as_nanos()));
-    let (action, at_ns) =
-        action.zip(at_ns).ok_or_else(|| format!("the exercise does not allow the action {entry}"))?;
+    let (action, at_ns) = action.zip(at_ns).ok_or_else(|| refusal(&entry, rules))?;
     let left_ns = exercise.until.as_nanos().saturating_sub(at_ns);
     if length_ns.is_none_or(|length_ns| length_ns > left_ns) {
         match action {
@@ -154,10 +157,23 @@ fn checked(mut entry: Value, exercise: &Scenario, rules: &Exercise) -> Result<Va
     Ok(entry)
 }
 
+/// Names an entry that is not allowed, and the actions that are.
+fn refusal(entry: &Value, rules: &Exercise) -> String {
+    let what = Vec::from_iter(keys(entry).filter(|key| !DETAILS.contains(key))).join(", ");
+    let when = entry["at"].as_str().map(|at| format!(" at {at}")).unwrap_or_default();
+    let allowed = Vec::from_iter(rules.actions.iter().map(|action| action.word().to_owned()));
+    let allowed = if allowed.is_empty() {
+        "changes of settings".to_owned()
+    } else {
+        format!("single actions of the kind {}, each at a fixed time", enumerated(&allowed, "or"))
+    };
+    format!("the exercise does not allow the action \"{what}\"{when}; it allows only {allowed}")
+}
+
 /// What an entry does, if it is exactly one action of a learner.
 fn action_of(entry: &Value, nodes: &[String]) -> Option<LearnerAction> {
     let is_node = |name: &str| nodes.iter().any(|node| node == name);
-    let own_keys = Vec::from_iter(keys(entry).filter(|key| !["at", "for", "as", "mode"].contains(key)));
+    let own_keys = Vec::from_iter(keys(entry).filter(|key| !DETAILS.contains(key)));
     let [key] = own_keys[..] else { return None };
     let value = &entry[key];
     match key {

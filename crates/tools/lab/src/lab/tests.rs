@@ -160,7 +160,7 @@ fn a_lesson_stops_the_run_and_says_why_if_it_cannot() {
     assert!(second["t"].is_null() && second["says"][0].as_str().is_some_and(|it| it.contains("promoted")));
 }
 
-/// On a phone, the page shows only this paragraph until the reader asks for more.
+/// The page shows this paragraph in large type.
 #[test]
 fn each_step_of_the_course_begins_with_one_or_two_sentences() {
     for lesson in crate::library::ALL.iter().filter(|it| lesson::number_of(it.name).is_some()) {

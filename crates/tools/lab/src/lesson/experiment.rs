@@ -10,7 +10,8 @@ use rcsim_report::Tellers;
 use rcsim_runner::{Lesson, LessonStop, NoStop, lesson};
 use rcsim_scenario::{Entry, LessonStep, Moment, Scenario, Span};
 
-use super::{glossary, is_told, with_tellers};
+use super::gossip::OpenedGossip;
+use super::{glossary, is_told, with_gossip};
 
 /// Minimum duration of the run after an action.
 const TIME_AFTER: Span = Span::from_secs(60);
@@ -32,6 +33,8 @@ pub struct Position {
     pub lesson: Lesson,
     /// Who told whom in it.
     pub tellers: Tellers,
+    /// For each step, the gossip message that it opens.
+    pub messages: Vec<Option<OpenedGossip>>,
     /// The index of the present step.
     pub step: usize,
     /// For each step its number in the lesson; `None` if an action of the reader made it.
@@ -44,8 +47,8 @@ impl Position {
     /// The beginning of a lesson.
     pub fn new(scenario: Scenario, seed: u64) -> Position {
         let numbers = (1..=scenario.lesson.len()).map(Some).collect();
-        let (lesson, tellers) = with_tellers(&scenario, seed);
-        Position { lesson, tellers, scenario, step: 0, numbers, is_own: false }
+        let (lesson, tellers, messages) = with_gossip(&scenario, seed);
+        Position { lesson, tellers, messages, scenario, step: 0, numbers, is_own: false }
     }
 
     /// The lesson after an action at the present step, which must be reached. The next step shows what came of it.
@@ -77,8 +80,16 @@ impl Position {
         let own = (scenario.clone(), numbers.clone());
         scenario.lesson.extend(rest);
         numbers.extend_from_slice(&self.numbers[self.step + 1..]);
-        let (lesson, tellers) = with_tellers(&scenario, seed);
-        let now = Position { lesson, tellers, scenario, step: self.step + 1, numbers, is_own: self.is_own };
+        let (lesson, tellers, messages) = with_gossip(&scenario, seed);
+        let now = Position {
+            lesson,
+            tellers,
+            messages,
+            scenario,
+            step: self.step + 1,
+            numbers,
+            is_own: self.is_own,
+        };
         if self.goes_on_in(&now) {
             return Ok(now);
         }
@@ -96,8 +107,8 @@ impl Position {
     ) -> Position {
         numbers.extend(steps.iter().map(|_| None));
         scenario.lesson.extend(steps);
-        let (lesson, tellers) = with_tellers(&scenario, seed);
-        Position { lesson, tellers, scenario, step: self.step + 1, numbers, is_own: true }
+        let (lesson, tellers, messages) = with_gossip(&scenario, seed);
+        Position { lesson, tellers, messages, scenario, step: self.step + 1, numbers, is_own: true }
     }
 
     /// An action on processes that are in that state already.

@@ -36,6 +36,12 @@ pub fn is_discussed(step: &LessonStep, record: &Record, run: &Summary) -> bool {
     is_awaited || PLOT.contains(&kind) || step.shows.is_some_and(|table| changing(table).contains(&kind))
 }
 
+/// Whether a node only learns the owner of slots that had none in its view. A new node does that for each master, which
+/// would bury the news about the node itself.
+pub fn is_first_owner(record: &Record) -> bool {
+    matches!(record.event, Event::SlotsMoved { from: None, .. })
+}
+
 /// The events without which the event with this name cannot be understood.
 fn leading_to(name: &str) -> &'static [EventKind] {
     match name {

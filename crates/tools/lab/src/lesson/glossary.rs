@@ -33,6 +33,15 @@ const WORDS: &[(&[&str], &str)] = &[
          higher config epoch wins.",
     ),
     (
+        &["last vote"],
+        "A master's last vote is the epoch in which it last voted. It saves that number to disk before it sends the vote, so \
+         that it cannot vote twice in one epoch, even after a restart.",
+    ),
+    (
+        &["nodes.conf"],
+        "In the file nodes.conf, a node saves what it knows about the cluster, including its epochs and its last vote.",
+    ),
+    (
         &["rank"],
         "The rank of a replica is the number of other replicas in its shard that have newer data. Each rank adds \
          one second to the time that the replica waits before it asks for votes.",

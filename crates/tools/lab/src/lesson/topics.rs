@@ -46,6 +46,11 @@ const TOPICS: &[(&[Synonyms], &str)] = &[
          the masters that own slots, while replicas come and go without any agreement (lesson 5).",
     ),
     (
+        &[VOTE, &["save", "saves", "saved", "disk", "restart", "restarts", "remember", "remembers"]],
+        "A master writes the epoch of its vote to disk before it sends the vote. Otherwise it could crash, restart without \
+         knowing that it has voted, and vote for another replica in the same epoch. Both might then win (lesson 5).",
+    ),
+    (
         &[&["bandwidth", "traffic", "bytes"], &["gossip", "bus", "ping", "pings"]],
         "A ping has more than 2 kB, and each node wants news of every other node within half the node timeout. So the \
          traffic grows with the cluster, and shrinks with a longer node timeout. The report of rcsim run gives the \
@@ -90,7 +95,7 @@ const TOPICS: &[(&[Synonyms], &str)] = &[
          broken, so PFAIL alone starts no failover (lesson 3).",
     ),
     (
-        &[&["fail"], VOTE],
+        &[&["fail"], &["vote", "votes", "voting", "majority"]],
         "A single node can be wrong about a failure. So a node is marked FAIL only when a majority of the masters report \
          it as unreachable in their gossip (lesson 4).",
     ),

@@ -131,6 +131,7 @@ fn the_course_says_why_only_masters_vote_and_what_gossip_costs() {
     for (question, answer) in [
         ("why do only masters vote?", "share a voter"),
         ("why don't replicas vote", "share a voter"),
+        ("why is a vote saved before it is sent?", "vote for another replica"),
         ("how much bandwidth does gossip need?", "for each node and second"),
     ] {
         let understood = ReaderQuestion::of(question, &Names::default());
