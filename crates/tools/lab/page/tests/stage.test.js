@@ -25,7 +25,8 @@ function scenarioFor(seed, random) {
     name: "random", seed, until: `${END}ms`, end: "until",
     cluster: { masters: 3 + random(2), replicas: 2, extra: 1, settings: { "cluster-node-timeout": "1500ms" } },
     network: { latency: { uniform: ["1ms", `${2 + random(200)}ms`] } },
-    clients: [{ name: "c1", rate: "20/s" }],
+    // A link without the pacing is taken for one of an earlier release, whose run differs from that of `rcsim run`.
+    clients: [{ name: "c1", rate: "20/s", pacing: "steady" }],
     timeline: [
       { at: "100ms", command: { node: "n2", argv: ["CLUSTER", "MEET", "ip-of:e1", "port-of:e1"] } },
       { at: "2s", crash: "n1" },
