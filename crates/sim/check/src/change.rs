@@ -67,6 +67,11 @@ impl KeyUses {
         self.is_mixed |= *self.first.get_or_insert(key_use) != key_use;
     }
 
+    /// Whether the key is a lock.
+    pub(crate) fn is_lock(self) -> bool {
+        self.first == Some(KeyUse::Lock)
+    }
+
     /// Whether different workloads write the key.
     pub(crate) fn is_mixed(self) -> bool {
         self.is_mixed
@@ -167,6 +172,15 @@ pub(crate) struct Contents {
     processed: Vec<u64>,
 }
 
+/// How a copy differs from an earlier one in which no number was greater.
+pub(crate) struct Growth {
+    /// The new values of the key or its fields, and the entries that were processed since.
+    pub(crate) raised: Vec<u64>,
+    /// Elements.
+    pub(crate) added: Vec<u64>,
+    pub(crate) removed: Vec<u64>,
+}
+
 impl Contents {
     pub(crate) fn of(value: &StoredValue) -> Contents {
         let elements = |items: &[Vec<u8>]| {
@@ -196,11 +210,40 @@ impl Contents {
         }
     }
 
+    /// `None` if a number has fallen or gone, or if an entry is no longer processed.
+    pub(crate) fn growth_since(&self, earlier: &Contents) -> Option<Growth> {
+        let has_fallen = |(field, value): &(Vec<u8>, u64)| self.field(field) < Some(*value);
+        if self.number < earlier.number
+            || earlier.fields.iter().any(has_fallen)
+            || !only_in(&earlier.processed, &self.processed).is_empty()
+        {
+            return None;
+        }
+        let mut raised = only_in(&self.processed, &earlier.processed);
+        raised.extend(self.number.filter(|number| Some(*number) != earlier.number));
+        let new_fields = self.fields.iter().filter(|(field, value)| earlier.field(field) != Some(*value));
+        raised.extend(new_fields.map(|(_, value)| *value));
+        Some(Growth {
+            raised,
+            added: only_in(&self.elements, &earlier.elements),
+            removed: only_in(&earlier.elements, &self.elements),
+        })
+    }
+
+    /// The smallest of all its numbers.
+    pub(crate) fn least(&self) -> Option<u64> {
+        let fields = self.fields.iter().map(|(_, value)| *value);
+        fields.chain(self.number).chain(self.elements.first().copied()).min()
+    }
+
     /// The value of the key, or of a field.
     #[inline]
     pub(crate) fn number_of(&self, field: Option<&str>) -> Option<u64> {
-        let Some(field) = field else { return self.number };
-        let index = self.fields.binary_search_by(|(it, _)| it.as_slice().cmp(field.as_bytes())).ok()?;
+        field.map_or(self.number, |field| self.field(field.as_bytes()))
+    }
+
+    fn field(&self, name: &[u8]) -> Option<u64> {
+        let index = self.fields.binary_search_by(|(it, _)| it.as_slice().cmp(name)).ok()?;
         Some(self.fields[index].1)
     }
 
@@ -218,6 +261,12 @@ impl Contents {
             ChangeKind::Processed => !is_element() || self.processed.binary_search(&change.value).is_ok(),
         }
     }
+}
+
+/// The numbers of one sorted list that the other lacks.
+fn only_in(one: &[u64], other: &[u64]) -> Vec<u64> {
+    let common = one.iter().zip(other).take_while(|(mine, theirs)| mine == theirs).count();
+    one[common..].iter().copied().filter(|it| other.binary_search(it).is_err()).collect()
 }
 
 fn sorted<T: Ord>(items: impl Iterator<Item = T>) -> Vec<T> {

@@ -114,6 +114,8 @@ of the same name, and only `late-write` and `expired-early` need no such event."
 
 /// Old writes are packed after this many new ones, plus a few for each key, because the packing visits all keys.
 const WRITES_PER_PACKING: usize = 32_768;
+/// A comparison of all keys counts as so many writes, because it is cheaper after a packing.
+const WRITES_PER_COMPARISON: usize = 256;
 
 /// The keys that were evicted, with the time of the last eviction in ns.
 pub type Evictions = BTreeMap<Arc<[u8]>, u64>;
@@ -129,7 +131,7 @@ pub struct WriteLedger {
     evicted: Evictions,
     /// The keys of operations that were in flight at the last count.
     in_flight: Vec<Arc<str>>,
-    /// The number of writes since the last packing.
+    /// The number of writes since the last packing, including those that comparisons count as.
     recent_writes: usize,
     /// When old writes were last packed to save memory.
     packed_ns: u64,
@@ -200,24 +202,26 @@ impl WriteLedger {
             )
         };
         if records.iter().any(concerns_all) {
+            self.recent_writes += WRITES_PER_COMPARISON;
             self.look_at_all(world);
             return self.look_at_real_writes(world);
         }
         for record in records {
             match record.event {
-                Event::KeysChanged { slot: Some(slot), .. } => slots.push(slot),
+                Event::KeysChanged { slot: Some(slot), .. } => slots.push((slot, slot)),
                 Event::SlotsMoved { cause: BindCause::Command, slots: ref given, .. } => {
-                    slots.extend(given.iter())
+                    slots.extend(given.0.runs())
                 }
                 // While two claims had the same epoch, their slots had no certain owner and were not compared.
                 Event::ConfigEpochChanged { .. } if self.history.claims.overlaps().next().is_some() => {
                     let claim = record.place.and_then(|it| self.history.claims.of(it));
-                    slots.extend(claim.iter().flat_map(|it| it.slots.iter()));
+                    slots.extend(claim.iter().flat_map(|it| it.slots.runs()));
                 }
                 _ => {}
             }
         }
-        slots.retain(|slot| self.by_slot.contains_key(slot));
+        let with_keys = slots.into_iter().flat_map(|(first, last)| self.by_slot.range(first..=last));
+        let mut slots = Vec::from_iter(with_keys.map(|(slot, _)| *slot));
         slots.shared_sort();
         slots.dedup();
         self.look_at_slots(slots, world);
@@ -272,7 +276,7 @@ impl WriteLedger {
     pub fn count(&mut self, world: &dyn WorldView) {
         self.note_in_flight(world);
         self.look_at_all(world);
-        self.keys.values_mut().for_each(|held| held.forget_found(0));
+        self.keys.values_mut().for_each(|held| held.forget_comparison());
         self.unserved = self.look_for_unserved(world);
         self.has_real_members = world.has_real_members();
         if !self.receipts.is_empty() {
@@ -280,12 +284,14 @@ impl WriteLedger {
         }
     }
 
-    /// Notes the removals that are in flight, so that an element which one of them may have taken does not count as lost.
-    fn note_in_flight(&mut self, world: &dyn WorldView) {
+    /// Notes the removals and TTLs that are in flight, so that nothing counts as lost which one of them may have taken.
+    /// Call it when the clients are stopped, because their operations then never end.
+    pub fn note_in_flight(&mut self, world: &dyn WorldView) {
         let in_flight = world.unfinished_operations();
         let mut removals: BTreeMap<&Arc<str>, Vec<&OperationKind>> = BTreeMap::new();
         for operation in &in_flight {
-            operation.stray_writes(&mut |key, kind| self.held(key).uses.note(kind));
+            operation
+                .stray_writes(&mut |key, kind| self.held(key).note_unfinished(operation.invoked_ns, kind));
             removals.entry(&operation.key).or_default().push(&operation.kind);
         }
         for key in std::mem::take(&mut self.in_flight) {

@@ -96,7 +96,9 @@ impl SlotService {
         let before = std::mem::replace(&mut self.served[place.index()], serves.clone());
         self.has_served |= !serves.is_empty() && !self.down_views.contains_key(&place);
         if before != serves {
-            before.without(&serves).iter().for_each(|slot| self.withdrawn_ns[slot.index()] = Some(now_ns));
+            for (first, last) in before.without(&serves).runs() {
+                self.withdrawn_ns[first.index()..=last.index()].fill(Some(now_ns));
+            }
         }
     }
 

@@ -109,7 +109,7 @@ impl DataSet {
                 Event::SlotsMoved { from, to, slots, .. }
                     if [from, to].into_iter().flatten().any(|node| world.place_of(*node) == Some(place)) =>
                 {
-                    ranges.extend(slots.iter().map(|slot| (slot, slot)))
+                    ranges.extend(slots.0.runs())
                 }
                 Event::SlotClosed { slot, .. } | Event::KeysChanged { slot: Some(slot), gone: 1.., .. } => {
                     ranges.push((*slot, *slot))

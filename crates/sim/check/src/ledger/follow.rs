@@ -14,7 +14,7 @@ use rcsim_protocol::{Epoch, Slot};
 use super::disk::Remains;
 use super::history::History;
 use super::hosts::Position;
-use super::steps::{Handover, Load, Promotion, PromotionKind, Step, StepKind};
+use super::steps::{Handover, Load, Promotion, PromotionKind, SlotSteps, Step, StepKind};
 use super::trail::{Fate, Trail};
 use crate::facts::own_role::master_of;
 
@@ -101,7 +101,7 @@ struct DataCopy {
 
 struct Copies<'a> {
     write: Missing<'a>,
-    steps: &'a [(usize, &'a Step)],
+    steps: &'a SlotSteps<'a>,
     history: &'a History,
     world: &'a dyn WorldView,
     /// The copies that the write has reached, or should have.
@@ -121,10 +121,10 @@ impl<'a> Copies<'a> {
         let importer = Some(place).filter(|place| self.is_importing(*place));
         self.copies
             .insert(place, DataCopy { fate: Fate::UNKNOWN, must_have: true, position, since_ns, importer });
-        for (number, step) in self.steps.iter().filter(|(number, _)| *number >= first) {
+        for (number, step) in self.steps.since(first) {
             // What happened to a copy before the write cannot have removed it.
             if step.place != place || step.record.at_ns >= trail.invoked_ns {
-                self.take(*number, step);
+                self.take(number, step);
             }
         }
         if self.is_unserved() {
@@ -135,16 +135,16 @@ impl<'a> Copies<'a> {
 
     /// The first step that matters for a write at this node. If the node had lost the slot, it is that handover.
     fn first_step(&self, by: Place) -> usize {
-        let earlier = self.steps.partition_point(|(_, step)| step.record.at_ns < self.write.trail.invoked_ns);
-        let last = self.steps[..earlier].iter().rev().find_map(|(number, step)| match step.kind {
-            StepKind::Handover { from, .. } if from == by || step.place == by => Some((*number, step, from)),
+        let earlier = self.steps.number_at(self.write.trail.invoked_ns);
+        let last = self.steps.among(0..earlier).rev().find_map(|(number, step)| match step.kind {
+            StepKind::Handover { from, .. } if from == by || step.place == by => Some((number, step, from)),
             _ => None,
         });
         let imported_ns = self.history.import(self.write.slot, by).map(|it| it.begun.at_ns);
         let imported_ns = imported_ns.filter(|at_ns| *at_ns <= self.write.trail.told_ns);
         match last {
             Some((number, step, from)) if from == by && imported_ns < Some(step.record.at_ns) => number,
-            _ => self.steps.get(earlier).map_or(usize::MAX, |(number, _)| *number),
+            _ => earlier,
         }
     }
 
@@ -187,9 +187,9 @@ impl<'a> Copies<'a> {
                 self.has_migrated = true;
                 self.receive(target, LossCause::CleanMigration, None, event);
                 self.copies[&target].importer = Some(target);
-                let meanwhile = self.steps.iter().filter(|(it, _)| (accepted..number).contains(it));
+                let meanwhile = self.steps.among(accepted..number);
                 let meanwhile = meanwhile.filter(|(_, step)| step.place != place);
-                meanwhile.for_each(|(number, step)| self.take(*number, step));
+                meanwhile.for_each(|(number, step)| self.take(number, step));
             }
             StepKind::Restore if self.write.symptom != Symptom::NoKey && !self.has_migrated => {
                 self.delete(place, Fate::by(LossCause::Migration, event));
@@ -203,7 +203,7 @@ impl<'a> Copies<'a> {
         let is_restart = |step: &Step| step.place == place && matches!(step.kind, StepKind::Restart { .. });
         place != self.write.home
             && self.world.node(place).is_some_and(|node| node.is_loading() && !node.is_in_full_sync())
-            && !self.steps.iter().any(|(later, step)| *later > number && is_restart(step))
+            && !self.steps.since(number + 1).any(|(_, step)| is_restart(step))
     }
 
     /// A process has ended. Its disk had to keep the writes that it had before `kept_until_ns`.
@@ -428,7 +428,7 @@ impl<'a> Copies<'a> {
 
     /// The command by which a node last got the slot, if it took it from `from`: the claim that a new epoch makes count.
     fn assignment(&self, number: usize, from: Place, to: Place) -> Option<&Arc<Record>> {
-        let mut earlier = self.steps.iter().rev().filter(|(it, step)| *it < number && step.place == to);
+        let mut earlier = self.steps.among(0..number).rev().filter(|(_, step)| step.place == to);
         let (_, last) = earlier.find(|(_, step)| matches!(step.kind, StepKind::Handover { .. }))?;
         matches!(last.kind, StepKind::Handover { from: it, how: Handover::Command { .. }, .. } if it == from)
             .then_some(&last.record)
@@ -438,7 +438,7 @@ impl<'a> Copies<'a> {
     /// last had it.
     fn undone_move(&self, number: usize, taker: Place, replaced: Option<Place>) -> Option<LossCause> {
         let shard = self.shard(number, [taker].into_iter().chain(replaced).collect());
-        for (_, step) in self.steps.iter().rev().filter(|(earlier, _)| *earlier < number) {
+        for (_, step) in self.steps.among(0..number).rev() {
             match step.kind {
                 StepKind::Handover { from, how: Handover::Command { .. }, .. } if shard.contains(&from) => {
                     return Some(LossCause::Migration);
@@ -462,7 +462,7 @@ impl<'a> Copies<'a> {
 
     /// Returns the given nodes, and those that promotions and full syncs before a step connect with them.
     fn shard(&self, number: usize, mut shard: Vec<Place>) -> Vec<Place> {
-        let earlier = self.steps.iter().filter(|(it, _)| *it < number);
+        let earlier = self.steps.among(0..number);
         let pairs = earlier.filter_map(|(_, step)| match step.kind {
             StepKind::Promotion(Promotion { replaced: master, .. }) | StepKind::FullSync { master } => {
                 Some((step.place, master?))
@@ -487,12 +487,12 @@ impl<'a> Copies<'a> {
             None => {
                 // A late packet can carry a claim that was true once, also at an epoch that its sender took afterwards.
                 let raised = to.and_then(|to| self.history.raised_claim(to, self.write.slot, epoch));
-                let claim = self.steps.iter().rev().find_map(|(number, step)| match step.kind {
+                let claim = self.steps.since(0).rev().find_map(|(number, step)| match step.kind {
                     StepKind::Handover { epoch: real, ref how, .. }
                         if Some(step.place) == to
-                            && (real == epoch || raised.is_some_and(|it| *number < it)) =>
+                            && (real == epoch || raised.is_some_and(|it| number < it)) =>
                     {
-                        Some(self.why_left_behind(*number, place, step.place, how, &step.record))
+                        Some(self.why_left_behind(number, place, step.place, how, &step.record))
                     }
                     _ => None,
                 });
@@ -561,7 +561,7 @@ impl<'a> Copies<'a> {
                 && step.record.at_ns <= trail.told_ns
         };
         let was_elsewhere = trail.seen.map(|seen| seen.place).or(trail.by) != Some(home);
-        let twin = self.steps.iter().map(|(_, step)| *step).rfind(is_it)?;
+        let twin = self.steps.since(0).map(|(_, step)| step).rfind(is_it)?;
         (was_elsewhere && symptom == Symptom::OtherValue)
             .then(|| Fate::by(LossCause::Migration, &twin.record))
     }

@@ -85,7 +85,9 @@ impl History {
         for place in places(world) {
             self.claims.look_at(place, world);
             self.claimed.push(own_slots(place, world));
-            self.claimed[place.index()].iter().for_each(|slot| self.owners[slot.index()] = Some(place));
+            for (first, last) in self.claimed[place.index()].runs() {
+                self.owners[first.index()..=last.index()].fill(Some(place));
+            }
         }
     }
 
@@ -328,7 +330,7 @@ impl History {
     fn claim(&mut self, place: Place, slots: &SlotSet, record: &Record, how: How<'_>) {
         self.claimed[place.index()] = self.claimed[place.index()].union(slots);
         self.hand_over(slots, None, place, record, how);
-        if matches!(record.event, Event::SlotsMoved { .. }) {
+        if matches!(record.event, Event::SlotsMoved { .. }) && !self.imports.is_empty() {
             for slot in slots.iter() {
                 self.imports.get_mut(&(slot, place)).into_iter().for_each(|import| import.is_finished = true);
             }
@@ -338,7 +340,9 @@ impl History {
     /// A node stops claiming slots, so the best of the remaining claims counts.
     fn release(&mut self, place: Place, slots: &SlotSet, record: &Record, how: How<'_>) {
         self.claimed[place.index()] = self.claimed[place.index()].without(slots);
-        if slots.iter().all(|slot| self.owner(slot) != Some(place)) {
+        let counts_here =
+            |(first, last): (Slot, Slot)| self.owners[first.index()..=last.index()].contains(&Some(place));
+        if !slots.runs().into_iter().any(counts_here) {
             return;
         }
         let mut others: Vec<Place> = self.claims.owning().map(|(other, _)| other).collect();
@@ -367,12 +371,17 @@ impl History {
     /// Makes the copy at `to` count for these slots, or `only` for those of one owner.
     fn hand_over(&mut self, slots: &SlotSet, only: Option<Place>, to: Place, record: &Record, how: How<'_>) {
         let mut former: LiteMap<Place, SlotSet> = LiteMap::new();
-        for slot in slots.iter() {
-            let owner = &mut self.owners[slot.index()];
-            if (only.is_none() || *owner == only)
-                && let Some(from) = owner.replace(to).filter(|from| *from != to)
-            {
-                former.entry(from).or_insert_with(SlotSet::empty).insert(slot);
+        for (mut first, last) in slots.runs() {
+            for owners in self.owners[first.index()..=last.index()].chunk_by_mut(|one, other| one == other) {
+                let end = Slot::new(first.number() + owners.len() as u16 - 1).expect("a slot of the run");
+                let owner = owners[0];
+                if only.is_none() || owner == only {
+                    owners.fill(Some(to));
+                    if let Some(from) = owner.filter(|from| *from != to) {
+                        former.entry(from).or_insert_with(SlotSet::empty).insert_range(first, end);
+                    }
+                }
+                first = Slot::new(end.number() + 1).unwrap_or(end);
             }
         }
         for (from, slots) in former {

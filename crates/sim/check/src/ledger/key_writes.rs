@@ -1,5 +1,6 @@
 //! The acknowledged writes of one key.
 
+mod compared;
 mod packing;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,6 +14,7 @@ use super::follow::Symptom;
 use super::removals::Removals;
 use super::trail::{Fate, Sighting, Trail};
 use crate::change::{ChangeKind, Contents, KeyUses, ValueChange};
+use compared::Compared;
 use packing::WriteBlock;
 
 #[derive(Clone, Debug)]
@@ -54,6 +56,12 @@ impl AcknowledgedWrite {
         is_element
     }
 
+    /// If it is lost: a copy with a number up to this one may have it again. A count never comes back.
+    fn returns_up_to(&self) -> Option<u64> {
+        let gone = self.gone.as_ref()?;
+        (self.change.kind != ChangeKind::Count).then_some(gone.newest)
+    }
+
     fn lost(&self, key: &Arc<str>, gone: &LossRecord) -> (Loss, Fate) {
         let loss = Loss {
             client: self.client,
@@ -84,11 +92,12 @@ pub(super) struct KeyWrites {
     /// [`KeyWrites::first_write`] and the greatest number as of the last packing, which drops writes.
     first_write: Option<FirstWrite>,
     greatest_old: u64,
-    /// How many of the first writes are numbers of the whole key that the last comparison found, and the greatest of
-    /// them. A copy with a number that great has them all.
-    found: (usize, u64),
-    /// The comparison that has set `found`. It is noted in the trails of those writes only when one of them may be missing.
-    found_by: Option<Sighting>,
+    /// Writes that were found missing before the last packing, and that a comparison visits only if they may be back.
+    old_losses: Vec<AcknowledgedWrite>,
+    /// A copy whose numbers are all greater than this one has none of those again.
+    greatest_old_loss: Option<u64>,
+    /// The last comparison, if it spares the next one the writes that it has visited.
+    compared: Option<Box<Compared>>,
     /// When the whole key expires, in ns, if it has a time to live.
     ends_ns: Option<u64>,
     /// When the whole key was last evicted, in ns.
@@ -167,6 +176,7 @@ impl KeyWrites {
         if matches!(change.kind, ChangeKind::Removed | ChangeKind::Processed) {
             self.removals.acknowledge(&change);
         }
+        let is_second_removal = self.removals.acknowledged_twice().contains(&(change.kind, change.value));
         // Because of WAIT, operations may end in a different order than their replies arrived.
         let place = self
             .acks
@@ -182,7 +192,9 @@ impl KeyWrites {
             fsyncs: operation.fsyncs,
             gone: None,
         };
-        self.forget_found(place);
+        if is_second_removal || self.compared.as_ref().is_some_and(|it| place < it.len) {
+            self.forget_comparison();
+        }
         self.acks.insert(place, ack);
     }
 
@@ -201,8 +213,17 @@ impl KeyWrites {
         }
     }
 
+    /// Notes a write that is in flight.
+    pub(super) fn note_unfinished(&mut self, invoked_ns: u64, kind: &OperationKind) {
+        self.uses.note(kind);
+        if let OperationKind::Expire { for_ms } = kind {
+            self.end_at(end_ns(invoked_ns, *for_ms));
+        }
+    }
+
     /// Replaces the removals that are in flight.
     pub(super) fn set_in_flight<'a>(&mut self, kinds: impl Iterator<Item = &'a OperationKind>) {
+        self.forget_comparison();
         self.removals.set_in_flight(kinds);
     }
 
@@ -226,18 +247,17 @@ impl KeyWrites {
         let copy = contents_at(owner.look.place, key, world);
         let has_key = copy.is_some();
         let contents = copy.unwrap_or_default();
-        self.look_at_blocks(&contents, owner.look, now_ns);
-        if self.has_all_numbers(&contents, owner.look) {
-            return;
-        }
-        self.forget_found(0);
-        self.found.1 = 0;
+        let first = self.unchanged_writes(&contents, owner, now_ns).unwrap_or_else(|| {
+            self.forget_comparison();
+            self.look_at_old_losses(&contents);
+            self.look_at_blocks(&contents, owner.look, now_ns);
+            0
+        });
         // A later write without a reply counts as well, because it came after the missing one.
         let strays = self.strays.iter().map(|(_, value)| *value);
-        let newest =
-            self.acks.iter().map(|ack| ack.change.value).chain(strays).fold(self.greatest_old, u64::max);
-        let forgotten = self.find_repeated(owner);
-        for index in 0..self.acks.len() {
+        let newest = strays.fold(self.greatest_number(), u64::max);
+        let forgotten = self.find_repeated(first, owner);
+        for index in first..self.acks.len() {
             let ack = &self.acks[index];
             if self.removals.may_explain(&ack.change) {
                 continue;
@@ -245,7 +265,7 @@ impl KeyWrites {
             // A loss that was noticed at the start of a process is explained again when its data is known, at the
             // same instant.
             let is_fresh = ack.gone.as_ref().is_some_and(|gone| gone.at_ns == now_ns);
-            let is_repeated = forgotten.get(index).copied().unwrap_or(false);
+            let is_repeated = forgotten.get(index - first).copied().unwrap_or(false);
             let there = contents.has(&ack.change) && !is_repeated;
             let survivor = contents.number_of(ack.change.field.as_deref());
             if there {
@@ -270,41 +290,7 @@ impl KeyWrites {
                 _ => {}
             }
         }
-    }
-
-    /// Whether all writes are numbers of the whole key, none of them is lost, and the copy has them all, as it nearly
-    /// always has for a register. Looks only at those that no comparison has found so.
-    fn has_all_numbers(&mut self, contents: &Contents, look: Sighting) -> bool {
-        if self.found_by.is_some_and(|before| !before.is_same_copy(look)) {
-            self.forget_found(0);
-        }
-        let (known, greatest) = self.found;
-        let Some(number) = contents.number.filter(|number| *number >= greatest) else { return false };
-        let is_there = |AcknowledgedWrite { change, gone, .. }: &AcknowledgedWrite| {
-            change.kind == ChangeKind::Number
-                && change.field.is_none()
-                && change.value <= number
-                && gone.is_none()
-        };
-        if !self.acks[known..].iter().all(is_there) {
-            return false;
-        }
-        (self.found.0, self.found_by) = (self.acks.len(), Some(look));
-        for ack in &mut self.acks[known..] {
-            ack.trail.see(look);
-            self.found.1 = self.found.1.max(ack.change.value);
-        }
-        true
-    }
-
-    /// Makes the next comparison look at each write from this index on.
-    pub(super) fn forget_found(&mut self, from: usize) {
-        if let Some(look) = self.found_by
-            && from < self.found.0
-        {
-            self.acks[from..self.found.0].iter_mut().for_each(|ack| ack.trail.see(look));
-            self.found.0 = from;
-        }
+        self.note_comparison(contents, owner);
     }
 
     pub(super) fn first_write(&self) -> Option<FirstWrite> {
@@ -321,26 +307,27 @@ impl KeyWrites {
     }
 
     /// Which writes were lost because they took effect again: counts that were returned twice, and elements that were
-    /// removed twice. Empty if there are none.
-    fn find_repeated(&self, owner: Owner) -> Vec<bool> {
+    /// removed twice. The result begins at the write with the index `first`, and is empty if there are none.
+    fn find_repeated(&self, first: usize, owner: Owner) -> Vec<bool> {
+        let acks = &self.acks[first..];
         let mut counts: LiteMap<Option<&str>, Vec<usize>> = LiteMap::new();
-        for (index, ack) in
-            self.acks.iter().enumerate().filter(|(_, ack)| ack.change.kind == ChangeKind::Count)
-        {
+        for (index, ack) in acks.iter().enumerate().filter(|(_, ack)| ack.change.kind == ChangeKind::Count) {
             counts.entry(ack.change.field.as_deref()).or_default().push(index);
         }
         let twice = self.removals.acknowledged_twice();
         if counts.is_empty() && twice.is_empty() {
             return Vec::new();
         }
-        let mut forgotten = vec![false; self.acks.len()];
-        counts.values().for_each(|counts| self.find_repeated_counts(counts, owner, &mut forgotten));
+        let mut forgotten = vec![false; acks.len()];
+        counts
+            .values()
+            .for_each(|counts| KeyWrites::find_repeated_counts(acks, counts, owner, &mut forgotten));
         for (kind, value) in twice {
             let is_it = |ack: &AcknowledgedWrite| ack.change.kind == *kind && ack.change.value == *value;
-            let same = || (0..self.acks.len()).filter(|index| is_it(&self.acks[*index]));
+            let same = || (0..acks.len()).filter(|index| is_it(&acks[*index]));
             // The one that counts is that of the present owner.
             let counts =
-                same().rfind(|index| owner.acknowledged(&self.acks[*index])).or_else(|| same().next_back());
+                same().rfind(|index| owner.acknowledged(&acks[*index])).or_else(|| same().next_back());
             same().filter(|index| Some(*index) != counts).for_each(|index| forgotten[index] = true);
         }
         forgotten
@@ -350,16 +337,25 @@ impl KeyWrites {
     /// was returned to a client that started after this one was returned. Replies to different clients may overtake each
     /// other, which proves nothing. Nor does a replaced master that still counts prove anything about the counts that
     /// the present owner has returned or inherited.
-    fn find_repeated_counts(&self, counts: &[usize], owner: Owner, forgotten: &mut [bool]) {
-        let mut by_invocation: Vec<&AcknowledgedWrite> =
-            counts.iter().map(|index| &self.acks[*index]).collect();
+    fn find_repeated_counts(
+        acks: &[AcknowledgedWrite],
+        counts: &[usize],
+        owner: Owner,
+        forgotten: &mut [bool],
+    ) {
+        // Counts that rise from reply to reply are the rule, and need no sorting.
+        let is_rise = |pair: &[usize]| acks[pair[0]].change.value < acks[pair[1]].change.value;
+        if counts.windows(2).all(is_rise) {
+            return;
+        }
+        let mut by_invocation: Vec<&AcknowledgedWrite> = counts.iter().map(|index| &acks[*index]).collect();
         by_invocation.shared_sort_by_key(|ack| std::cmp::Reverse(ack.trail.invoked_ns));
         let mut later = by_invocation.into_iter().peekable();
         // For each origin, the smallest later count whose origin is at least as certain.
         let mut smallest_later = [u64::MAX; Origin::Owner as usize + 1];
         let mut told: BTreeMap<u64, usize> = BTreeMap::new();
         for index in counts.iter().copied().rev() {
-            let ack = &self.acks[index];
+            let ack = &acks[index];
             while let Some(next) = later.next_if(|next| next.trail.invoked_ns > ack.trail.told_ns) {
                 for smallest in &mut smallest_later[..=owner.origin_of(next) as usize] {
                     *smallest = next.change.value.min(*smallest);
@@ -369,7 +365,7 @@ impl KeyWrites {
             forgotten[index] |= smallest_later[origin as usize] <= ack.change.value;
             let same = told.get(&ack.change.value).copied();
             match same {
-                Some(same) if owner.origin_of(&self.acks[same]) >= origin => forgotten[index] = true,
+                Some(same) if owner.origin_of(&acks[same]) >= origin => forgotten[index] = true,
                 _ => {
                     same.into_iter().for_each(|same| forgotten[same] = true);
                     told.insert(ack.change.value, index);
@@ -379,7 +375,7 @@ impl KeyWrites {
     }
 
     pub(super) fn losses(&self, key: &Arc<str>) -> impl Iterator<Item = (Loss, Fate)> {
-        let missing = self.acks.iter().filter_map(|ack| {
+        let missing = self.old_losses.iter().chain(&self.acks).filter_map(|ack| {
             let gone = ack.gone.as_deref()?;
             if self.uses.is_mixed() {
                 return None;
@@ -403,11 +399,10 @@ impl KeyWrites {
 
     /// Whether the write that was acknowledged at `told_ns` is the latest, and would not have expired or been evicted.
     pub(super) fn would_exist_after(&self, told_ns: u64, now_ns: u64) -> bool {
+        let last =
+            self.old_losses.last().into_iter().chain(self.acks.last()).max_by_key(|ack| ack.trail.told_ns);
         self.evicted_ns < Some(told_ns)
-            && self
-                .acks
-                .last()
-                .is_none_or(|last| last.trail.told_ns <= told_ns && !self.is_over(last, now_ns))
+            && last.is_none_or(|last| last.trail.told_ns <= told_ns && !self.is_over(last, now_ns))
     }
 
     /// When the time to live of a write, or of its key, ends.

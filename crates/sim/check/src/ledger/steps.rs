@@ -1,6 +1,8 @@
 //! The events that can pass a write to another copy of the data, remove it from one, or change which copy counts.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::sync::Arc;
 
 use rcsim_observe::{Place, Record};
@@ -132,26 +134,25 @@ impl Steps {
         self.steps.push(step);
     }
 
-    /// The steps that concern a slot, with their numbers.
-    pub(super) fn about(&self, slot: Slot) -> Vec<(usize, &Step)> {
-        let numbers = self.others.iter().chain(self.of_one_slot.get(&slot).into_iter().flatten());
-        let steps = numbers.map(|number| (*number, &self.steps[*number]));
-        let mut steps: Vec<_> = steps
-            .filter(|(_, step)| !matches!(&step.scope, Scope::Some(slots) if !slots.contains(slot)))
-            .collect();
-        steps.shared_sort_by_key(|(number, _)| *number);
-        steps
+    /// The steps that concern a slot.
+    pub(super) fn about(&self, slot: Slot) -> SlotSteps<'_> {
+        let mut numbers = Cow::Borrowed(self.others.as_slice());
+        if let Some(own) = self.of_one_slot.get(&slot) {
+            numbers.to_mut().extend(own);
+            numbers.to_mut().shared_sort();
+        }
+        SlotSteps { steps: &self.steps, numbers, slot }
     }
 
-    /// The slots that the steps from this number on have handed over or taken keys from.
-    pub(super) fn slots_since(&self, number: usize) -> Vec<Slot> {
+    /// The ranges of slots that the steps from this number on have handed over or taken keys from.
+    pub(super) fn slots_since(&self, number: usize) -> Vec<(Slot, Slot)> {
         let mut slots = Vec::new();
         // The source's event follows after a whole batch of keys.
         for step in self.steps[number..].iter().filter(|step| !matches!(step.kind, StepKind::Restore)) {
             match &step.scope {
                 Scope::All => {}
-                Scope::One(slot) => slots.push(*slot),
-                Scope::Some(some) => slots.extend(some.iter()),
+                Scope::One(slot) => slots.push((*slot, *slot)),
+                Scope::Some(some) => slots.extend(some.runs()),
             }
         }
         slots
@@ -164,5 +165,39 @@ impl Steps {
             *loaded = load;
             Some(step.clone())
         })
+    }
+}
+
+/// The steps that concern one slot. A long run has many, and the fate of a write mostly depends on the last few, so they
+/// are selected only as they are read.
+pub(super) struct SlotSteps<'a> {
+    steps: &'a [Step],
+    /// The numbers of the steps that may concern the slot, in ascending order.
+    numbers: Cow<'a, [usize]>,
+    slot: Slot,
+}
+
+impl<'a> SlotSteps<'a> {
+    /// The steps with these numbers, each with its number.
+    pub(super) fn among(
+        &self,
+        numbers: Range<usize>,
+    ) -> impl DoubleEndedIterator<Item = (usize, &'a Step)> + Clone {
+        let count_before = |number: usize| self.numbers.partition_point(|it| *it < number);
+        let end = count_before(numbers.end);
+        let steps =
+            self.numbers[count_before(numbers.start).min(end)..end].iter().map(|it| (*it, &self.steps[*it]));
+        steps.filter(|(_, step)| !matches!(&step.scope, Scope::Some(slots) if !slots.contains(self.slot)))
+    }
+
+    /// The steps from this number on.
+    pub(super) fn since(&self, number: usize) -> impl DoubleEndedIterator<Item = (usize, &'a Step)> + Clone {
+        self.among(number..usize::MAX)
+    }
+
+    /// The number that divides the steps before a time from the others.
+    pub(super) fn number_at(&self, at_ns: u64) -> usize {
+        let earlier = self.numbers.partition_point(|it| self.steps[*it].record.at_ns < at_ns);
+        self.numbers.get(earlier).copied().unwrap_or(usize::MAX)
     }
 }

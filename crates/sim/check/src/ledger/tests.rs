@@ -8,6 +8,7 @@ use crate::{Checks, Setup};
 
 mod causes;
 mod collections;
+mod compared;
 mod disturbed;
 mod unserved;
 
@@ -286,6 +287,20 @@ fn the_end_of_a_window_may_arrive_late_too() {
     desk.acknowledge(SECOND, 0, OperationKind::Increment, OperationOutcome::Counted(1));
     desk.acknowledge(SECOND, 0, OperationKind::Expire { for_ms: 3000 }, OperationOutcome::Unknown);
     assert_eq!(desk.end(4 * SECOND), []);
+}
+
+#[test]
+fn a_ttl_that_is_still_in_flight_ends_the_key_but_excuses_no_earlier_loss() {
+    let lost_at = |at_ns| {
+        let mut desk = LedgerBench::new();
+        desk.acknowledge(SECOND, 0, OperationKind::Increment, OperationOutcome::Counted(1));
+        let expiry =
+            operation((SECOND, SECOND), OperationKind::Expire { for_ms: 3000 }, OperationOutcome::Unknown);
+        desk.world.under_way.push(Operation { key: KEY.into(), unanswered: true, ..expiry });
+        desk.end(at_ns)
+    };
+    assert_eq!(lost_at(4 * SECOND), []);
+    assert_eq!(lost_at(3 * SECOND), [(1, "unknown")]);
 }
 
 #[test]

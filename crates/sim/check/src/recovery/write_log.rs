@@ -1,10 +1,11 @@
 //! The writes that S17 looks for. In a long run, a restart costs only those of the last process.
 
 use std::borrow::Cow;
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use indexmap::IndexSet;
 use rcsim_observe::{Operation, OperationKind};
+use rcsim_protocol::key_hash::KeyHash;
 
 use crate::change::parts;
 use crate::operation_log::OperationLog;
@@ -18,7 +19,7 @@ pub(super) struct WriteLog {
     /// The packed writes that matter to later processes: those without a reply, and the first of each use.
     lasting: Vec<Operation>,
     /// Key, client and command.
-    uses: BTreeSet<(Arc<str>, u32, &'static str)>,
+    uses: IndexSet<(Arc<str>, u32, &'static str), KeyHash>,
 }
 
 impl WriteLog {

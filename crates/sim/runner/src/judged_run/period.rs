@@ -8,6 +8,7 @@ impl JudgedRun {
         let now_ns = self.now_ns();
         self.last_client_failures = Some(self.world().client_failures(now_ns));
         self.impact.stop_clients(now_ns);
+        self.judge.ledger_mut().note_in_flight(&self.engine.world().at(now_ns));
         self.world_mut().stop_timeline_and_clients();
         self.update_deadline();
     }

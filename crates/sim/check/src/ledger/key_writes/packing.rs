@@ -41,14 +41,21 @@ impl KeyWrites {
     /// Drops or packs the writes that were acknowledged before `until_ns`, except the lost ones.
     pub(in crate::ledger) fn pack(&mut self, until_ns: u64) {
         self.first_write = self.first_write();
+        self.forget_comparison();
         self.unpack(&|_, _| false);
-        self.forget_found(0);
         let may_pack = self.are_counts_in_order(until_ns);
         let mut old = Vec::new();
         let mut rest = Vec::new();
         for ack in std::mem::take(&mut self.acks) {
             self.greatest_old = self.greatest_old.max(ack.change.value);
-            if ack.gone.is_some() || ack.trail.told_ns >= until_ns || self.removals.is_open(&ack.change) {
+            let was_lost_before = ack.gone.as_ref().is_some_and(|gone| gone.at_ns < until_ns);
+            if was_lost_before && !ack.change.kind.is_removal() {
+                self.greatest_old_loss = self.greatest_old_loss.max(ack.returns_up_to());
+                self.old_losses.push(ack);
+            } else if ack.gone.is_some()
+                || ack.trail.told_ns >= until_ns
+                || self.removals.is_open(&ack.change)
+            {
                 rest.push(ack);
             } else if !self.is_settled(&ack, until_ns) {
                 old.push(ack);
@@ -57,8 +64,18 @@ impl KeyWrites {
         if may_pack && old.len() >= SHORTEST_BLOCK {
             self.blocks.push(WriteBlock::of(&std::mem::take(&mut old)));
         }
+        self.old_losses.shared_sort_by_key(|ack| ack.trail.told_ns);
         self.acks = rest;
         self.restore(old);
+    }
+
+    /// Puts the old losses back among the unpacked writes, if this copy may have one of them again.
+    pub(super) fn look_at_old_losses(&mut self, contents: &Contents) {
+        if contents.least().is_some_and(|least| Some(least) <= self.greatest_old_loss) {
+            self.greatest_old_loss = None;
+            let returning = self.old_losses.extract_if(.., |ack| ack.returns_up_to().is_some()).collect();
+            self.restore(returning);
+        }
     }
 
     /// Compares the blocks with a copy, and unpacks those that need a closer look.
@@ -106,7 +123,6 @@ impl KeyWrites {
     /// Puts writes back among the unpacked ones.
     fn restore(&mut self, mut old: Vec<AcknowledgedWrite>) {
         if !old.is_empty() {
-            self.forget_found(0);
             old.append(&mut self.acks);
             old.shared_sort_by_key(|ack| ack.trail.told_ns);
             old.shrink_to_fit();
@@ -189,7 +205,7 @@ impl WriteBlock {
     }
 
     /// [`Trail::see`] for all its writes.
-    fn see(&mut self, look: Sighting) {
+    pub(super) fn see(&mut self, look: Sighting) {
         let first = self.seen.filter(|first| first.is_same_copy(look));
         self.has_moved |= self.seen.is_some() && first.is_none();
         self.seen = Some(Sighting { last: look.last, ..first.unwrap_or(look) });
