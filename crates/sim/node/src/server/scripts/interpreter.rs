@@ -3,6 +3,7 @@
 //! Code is compiled only once. Memory is limited, and Lua instructions are counted to give a script its virtual run
 //! time. `reuse` decides which interpreter a call gets.
 
+use std::cell::RefCell;
 use std::fmt::Display;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, LazyLock};
@@ -17,8 +18,10 @@ use rcsim_protocol::{Change, Reply, Version};
 use super::clock::PORTION;
 use super::libraries::{self, SharedJsonSettings};
 use super::memory::ScriptMemory;
-use super::reuse;
+use super::node_link::NodeLink;
+use super::requests::Request;
 use super::values::one_line;
+use super::{reuse, run};
 
 const TOO_LARGE: &str = "rcsim does not build";
 /// The maximum number of Lua instructions for loading a library: the 500 ms that a real server allows.
@@ -26,6 +29,8 @@ const LOAD_STEPS: u64 = 50_000_000;
 /// This many steps of library functions take no time in a script. Their costs are rough guesses, which are meant to end
 /// runaway scripts, not to time ordinary ones.
 const FREE_STEPS: u64 = 1_000_000;
+/// The number of scripts that stay loaded in an interpreter.
+const LOADED_SCRIPTS: usize = 8;
 
 /// The chunk names that Lua prints in error messages.
 pub(super) const SCRIPT: &str = "@user_script";
@@ -95,16 +100,18 @@ pub(super) fn is_too_large(error: &Error) -> bool {
 }
 
 /// The clock of the running call.
+#[derive(Default)]
 struct CallClock {
-    /// With a number it counts that many batches of steps; without one it reads the elapsed seconds.
-    callback: Function,
     /// The steps of all library functions so far.
     steps: AtomicU64,
+    /// While a library loads, no node keeps the time, and this counts all steps instead.
+    loading_steps: Option<AtomicU64>,
 }
 
 /// The seconds since the start of the running call.
 pub(super) fn read_clock(lua: &Lua) -> Result<f64> {
-    call_clock_callback(lua, None)
+    let reply = NodeLink::ask(lua, Request::Clock)?;
+    Ok(if let Reply::Integer(micros) = reply { micros as f64 / 1e6 } else { 0.0 })
 }
 
 /// Counts the work of a library function like this many Lua instructions.
@@ -117,13 +124,21 @@ pub(super) fn count_steps(lua: &Lua, steps: u64) -> Result<()> {
     if batches == 0 {
         return Ok(());
     }
-    check_memory_limit(lua)?;
-    call_clock_callback(lua, Some(batches)).map(drop)
+    count_batches(lua, batches)
 }
 
-fn call_clock_callback(lua: &Lua, batches: Option<u64>) -> Result<f64> {
-    let callback = lua.app_data_ref::<CallClock>().map(|clock| clock.callback.clone());
-    callback.map_or(Ok(0.0), |callback| callback.call(batches))
+/// Lets the time for so many batches of Lua instructions pass.
+fn count_batches(lua: &Lua, batches: u64) -> Result<()> {
+    check_memory_limit(lua)?;
+    let more = batches * u64::from(PORTION);
+    let loading_steps = lua.app_data_ref::<CallClock>().and_then(|clock| {
+        clock.loading_steps.as_ref().map(|steps| steps.fetch_add(more, Ordering::Relaxed) + more)
+    });
+    match loading_steps {
+        None => NodeLink::ask(lua, Request::Portions(batches)).map(drop),
+        Some(..LOAD_STEPS) => Ok(()),
+        Some(_) => Err(stop(lua, "FUNCTION LOAD timeout")),
+    }
 }
 
 /// A Lua error for a call that needs more memory than a reused interpreter allows; `pcall` cannot catch it.
@@ -181,13 +196,14 @@ static SANDBOX: LazyLock<Compiled> = LazyLock::new(|| {
 pub(super) struct Interpreter {
     pub(super) lua: Lua,
     pub(super) version: Version,
-    /// The writable tables behind the read-only `_G`, `redis` and `math` of a script.
+    /// The writable tables behind the read-only `_G` and `redis` of a script.
     pub(super) globals: Table,
     pub(super) redis: Table,
-    pub(super) math: Table,
     json: SharedJsonSettings,
     run: Function,
     library: Function,
+    /// The bytecode of the latest scripts, each with its function.
+    loaded: RefCell<Vec<(Arc<[u8]>, Function)>>,
 }
 
 impl Interpreter {
@@ -217,7 +233,22 @@ impl Interpreter {
         let (front, globals, run, library) = SANDBOX.load(&lua)?.call(native)?;
         // Function libraries need this too: code from `loadstring` gets these globals.
         lua.set_globals(front)?;
-        Ok(Interpreter { lua, version, globals, redis, math, json, run, library })
+        run::add_calls(&lua, &redis, version)?;
+        libraries::add_settings(&lua, &redis, version)?;
+        libraries::add_random(&lua, &math)?;
+        Ok(Interpreter { lua, version, globals, redis, json, run, library, loaded: RefCell::default() })
+    }
+
+    /// The function of a script. An application runs the same few again and again, so the latest stay loaded.
+    pub(super) fn function_of(&self, script: &Compiled) -> Result<Function> {
+        let mut loaded = self.loaded.borrow_mut();
+        if let Some((_, function)) = loaded.iter().find(|(bytes, _)| Arc::ptr_eq(bytes, &script.bytes)) {
+            return Ok(function.clone());
+        }
+        let function = script.load(&self.lua)?;
+        loaded.truncate(LOADED_SCRIPTS - 1);
+        loaded.insert(0, (Arc::clone(&script.bytes), function.clone()));
+        Ok(function)
     }
 
     /// Stops the garbage collector; [`check_memory_limit`] then fails above `room` bytes.
@@ -229,29 +260,24 @@ impl Interpreter {
 
     /// Resets the state that an earlier call may have changed: the `cjson` settings and the instruction count. See
     /// [`CallClock`].
-    pub(super) fn begin_call(&self, clock: Function, memory: ScriptMemory) -> Result<()> {
+    pub(super) fn begin_call(&self, memory: ScriptMemory) -> Result<()> {
         // An allocation that fails in a reused interpreter fails in a new one too, whatever garbage is here.
         let garbage = self.lua.app_data_ref::<MemoryWatch>().map_or(0, |watch| watch.room);
         self.lua.set_memory_limit(memory.values() + garbage)?;
         self.lua.set_app_data(memory);
         self.json.reset();
         self.lua.remove_app_data::<Stopped>();
-        self.lua.set_app_data(CallClock { callback: clock, steps: AtomicU64::new(0) });
+        self.lua.set_app_data(CallClock::default());
         self.lua.set_global_hook(HookTriggers::new().every_nth_instruction(PORTION), |lua, _| {
-            check_memory_limit(lua)?;
-            call_clock_callback(lua, Some(1)).map(|_| VmState::Continue)
+            count_batches(lua, 1).map(|()| VmState::Continue)
         })
     }
 
     /// Limits the number of instructions that a library may run while it loads in this new interpreter.
     pub(super) fn begin_load(&self, memory: ScriptMemory) -> Result<()> {
-        let steps = AtomicU64::new(0);
-        let clock = self.lua.create_function(move |lua, batches: Option<u64>| {
-            let more = batches.unwrap_or(0) * u64::from(PORTION);
-            let taken = steps.fetch_add(more, Ordering::Relaxed) + more;
-            if taken < LOAD_STEPS { Ok(0.0) } else { Err(stop(lua, "FUNCTION LOAD timeout")) }
-        })?;
-        self.begin_call(clock, memory)
+        self.begin_call(memory)?;
+        self.lua.set_app_data(CallClock { loading_steps: Some(AtomicU64::new(0)), ..CallClock::default() });
+        Ok(())
     }
 
     /// Returns the globals for a library, and a function to call once the library has loaded. Until then the only

@@ -5,7 +5,7 @@
 //!
 //! | what a call could leave behind | why the next call does not see it |
 //! |---|---|
-//! | globals, libraries | they are read-only (`sandbox.lua`); KEYS, ARGV and the functions that act for the caller are replaced |
+//! | globals, libraries | they are read-only (`sandbox.lua`); KEYS, ARGV and the link to the node are replaced |
 //! | settings of `cjson`, counted steps, numbers of `tostring` | each call resets them |
 //! | metatables; garbage, which weak tables show | code that can reach a metatable gets a new interpreter |
 //! | garbage and grown stacks, which move the limits of memory and recursion | a call that exceeds [`ROOM`] runs again in a new one |

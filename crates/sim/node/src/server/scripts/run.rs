@@ -1,8 +1,6 @@
 //! Executes a script's Lua code, and turns its result or error into a reply.
 
-use std::cell::RefCell;
-
-use mlua::{Error, Lua, MultiValue, Scope, Table, Value};
+use mlua::{Error, Lua, MultiValue, Table, Value};
 use rcsim_protocol::{Change, Command, Reply, Version};
 
 pub(crate) use super::interpreter::Compiled;
@@ -17,7 +15,7 @@ use super::own_stack::{ScriptResult, StackedScript};
 use super::requests::{Answer, Request};
 use super::running::{Code, ScriptRun};
 use super::values::{from_reply, one_line, to_reply};
-use super::{ScriptArguments, libraries, library, wording};
+use super::{ScriptArguments, library, wording};
 use crate::text::numbers::{float_text, format_17g};
 
 /// Compiles the code of a script.
@@ -155,29 +153,21 @@ fn execute(
     ask: &mut dyn FnMut(Request) -> Answer,
 ) -> ScriptResult {
     let &Invocation { ref code, ref arguments, random, memory } = invocation;
-    let Interpreter { lua, globals, redis, math, version, .. } = interpreter;
-    let link = RefCell::new(NodeLink::new(*version, random, ask));
+    let Interpreter { lua, globals, .. } = interpreter;
     let reply = lua.scope(|scope| {
-        let clock = scope.create_function(|lua, batches: Option<u64>| {
-            let request = batches.map_or(Request::Clock, Request::Portions);
-            let reply = link.borrow_mut().ask(lua, request)?;
-            Ok(if let Reply::Integer(micros) = reply { micros as f64 / 1e6 } else { 0.0 })
-        })?;
-        interpreter.begin_call(clock, memory)?;
-        add_calls(scope, redis, &link)?;
-        libraries::add_settings(scope, redis, &link)?;
-        libraries::add_random(scope, math, &link)?;
+        interpreter.begin_call(memory)?;
+        NodeLink::open(lua, scope, random, ask)?;
         match code {
             Code::Function(library, name) => library::call(interpreter, library, name, arguments),
             Code::Script(script) => {
                 globals.raw_set("KEYS", create_string_array(lua, arguments.keys())?)?;
                 globals.raw_set("ARGV", create_string_array(lua, arguments.argv())?)?;
-                let outcome = interpreter.run(script.compiled.load(lua)?)?;
+                let outcome = interpreter.run(interpreter.function_of(&script.compiled)?)?;
                 Ok(outcome_to_reply(outcome, &script.digest, SCRIPT, interpreter))
             }
         }
     });
-    (reply.unwrap_or_else(|error| lua_error_to_reply(&error)), link.into_inner().random)
+    (reply.unwrap_or_else(|error| lua_error_to_reply(&error)), NodeLink::close(lua).unwrap_or(random))
 }
 
 /// Converts a script's return value or error to the client's reply.
@@ -194,27 +184,23 @@ pub(super) fn outcome_to_reply(
 }
 
 /// Adds `redis.call` and `redis.pcall`.
-fn add_calls<'scope, 'env>(
-    scope: &'scope Scope<'scope, 'env>,
-    redis: &Table,
-    link: &'env RefCell<NodeLink<'_>>,
-) -> mlua::Result<()> {
-    let call = scope.create_function(|lua, words| match call_or_error(lua, link, &words)? {
+pub(super) fn add_calls(lua: &Lua, redis: &Table, version: Version) -> mlua::Result<()> {
+    let to_lua = |lua: &Lua, reply| {
+        let is_resp3 = NodeLink::of(lua)?.protocol == 3;
+        from_reply(lua, reply, is_resp3)
+    };
+    let call = lua.create_function(move |lua, words| match call_or_error(lua, version, &words)? {
         Reply::Error(error) => Err(Error::external(CommandErrorReply(error.into_owned()))),
-        reply => from_reply(lua, reply, link.borrow().protocol == 3),
+        reply => to_lua(lua, reply),
     })?;
     redis.raw_set("call", call)?;
-    let pcall = scope.create_function(|lua, words| {
-        let reply = call_or_error(lua, link, &words)?;
-        from_reply(lua, reply, link.borrow().protocol == 3)
-    })?;
+    let pcall = lua.create_function(move |lua, words| to_lua(lua, call_or_error(lua, version, &words)?))?;
     redis.raw_set("pcall", pcall)
 }
 
 /// Runs the command of a `redis.call`. A failed command returns `Ok` with an error reply.
-fn call_or_error(lua: &Lua, link: &RefCell<NodeLink<'_>>, words: &MultiValue) -> mlua::Result<Reply> {
+fn call_or_error(lua: &Lua, version: Version, words: &MultiValue) -> mlua::Result<Reply> {
     check_memory_limit(lua)?;
-    let version = link.borrow().version;
     if words.is_empty() {
         return Ok(Reply::err(wording::NO_ARGUMENT.of(version)));
     }
@@ -222,7 +208,7 @@ fn call_or_error(lua: &Lua, link: &RefCell<NodeLink<'_>>, words: &MultiValue) ->
     let bytes = words.iter().filter_map(Value::as_string).map(|text| text.as_bytes().len()).sum();
     check_output("a command", bytes, memory_of(lua))?;
     match words.iter().map(|word| to_command_argument(word, version)).collect::<Option<Vec<_>>>() {
-        Some(words) => link.borrow_mut().run(lua, Command::new(words)),
+        Some(words) => NodeLink::run(lua, Command::new(words)),
         None => Ok(Reply::err(wording::WRONG_ARGUMENT.of(version))),
     }
 }

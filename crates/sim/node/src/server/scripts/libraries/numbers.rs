@@ -1,8 +1,6 @@
 //! Deterministic replacements for the platform-dependent functions of Lua's `math`, including `math.random`.
 
-use std::cell::RefCell;
-
-use mlua::{Lua, MultiValue, Result, Scope, Table};
+use mlua::{Lua, MultiValue, Result, Table};
 
 use super::add;
 use super::arguments::LuaArguments;
@@ -57,14 +55,10 @@ pub(in crate::server::scripts) fn numbers(lua: &Lua) -> Result<Table> {
 }
 
 /// Adds `random` and `randomseed`.
-pub(in crate::server::scripts) fn add_random<'scope, 'env>(
-    scope: &'scope Scope<'scope, 'env>,
-    math: &Table,
-    link: &'env RefCell<NodeLink<'_>>,
-) -> Result<()> {
-    let random = scope.create_function(|lua, values: MultiValue| {
+pub(in crate::server::scripts) fn add_random(lua: &Lua, math: &Table) -> Result<()> {
+    let random = lua.create_function(|lua, values: MultiValue| {
         let given = LuaArguments::new(lua, "random", values);
-        let fraction = link.borrow_mut().random.fraction();
+        let fraction = NodeLink::of(lua)?.random.fraction();
         let (low, high) = match given.len() {
             0 => return Ok(fraction),
             1 => (1, given.integer(1)?),
@@ -77,9 +71,9 @@ pub(in crate::server::scripts) fn add_random<'scope, 'env>(
         Ok((fraction * (high - low + 1) as f64).floor() + low as f64)
     })?;
     math.raw_set("random", random)?;
-    let set_seed = scope.create_function(|lua, values: MultiValue| {
+    let set_seed = lua.create_function(|lua, values: MultiValue| {
         let seed = LuaArguments::new(lua, "randomseed", values).integer(1)? as u32;
-        link.borrow_mut().random = Random(u64::from(seed) << 16 | BELOW_SEED);
+        NodeLink::of(lua)?.random = Random(u64::from(seed) << 16 | BELOW_SEED);
         Ok(())
     })?;
     math.raw_set("randomseed", set_seed)

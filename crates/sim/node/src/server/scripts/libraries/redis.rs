@@ -1,8 +1,6 @@
 //! The Lua table `redis`, except for `call` and `pcall`.
 
-use std::cell::RefCell;
-
-use mlua::{Lua, MultiValue, Result, Scope, Table, Value};
+use mlua::{Lua, MultiValue, Result, Table, Value};
 use rcsim_protocol::{Change, Command, Reply, Version};
 use sha1_smol::Sha1;
 
@@ -95,33 +93,28 @@ fn pack_version_number(version: &str) -> u32 {
 }
 
 /// Adds `setresp`, `set_repl` and `acl_check_cmd`, which need access to the running script.
-pub(in crate::server::scripts) fn add_settings<'scope, 'env>(
-    scope: &'scope Scope<'scope, 'env>,
-    redis: &Table,
-    link: &'env RefCell<NodeLink<'_>>,
-) -> Result<()> {
-    let version = link.borrow().version;
+pub(in crate::server::scripts) fn add_settings(lua: &Lua, redis: &Table, version: Version) -> Result<()> {
     let table = TABLE.of(version);
-    let set_protocol = scope.create_function(move |_, given: MultiValue| {
+    let set_protocol = lua.create_function(move |lua, given: MultiValue| {
         if given.len() != 1 {
             return Err(error_reply(format_args!("{table}.setresp() requires one argument.")));
         }
         match given.front().and_then(as_number) {
             Some(version) if version == 2.0 || version == 3.0 => {
-                link.borrow_mut().protocol = version as i64;
+                NodeLink::of(lua)?.protocol = version as i64;
                 Ok(())
             }
             _ => Err(error_reply("RESP version must be 2 or 3.")),
         }
     })?;
     redis.raw_set("setresp", set_protocol)?;
-    let set_propagation = scope.create_function(move |_, given: MultiValue| {
+    let set_propagation = lua.create_function(move |lua, given: MultiValue| {
         if given.len() != 1 {
             let needed = NEEDS_ONE.of(version);
             return Err(error_reply(format_args!("{table}.set_repl() {needed}")));
         }
         let flags = given.front().and_then(as_number).unwrap_or_default() as i64;
-        link.borrow_mut().reach = match flags {
+        NodeLink::of(lua)?.reach = match flags {
             REPL_ALL => Reach::All,
             REPL_AOF => Reach::Log,
             REPL_REPLICA => Reach::Replicas,
@@ -135,13 +128,13 @@ pub(in crate::server::scripts) fn add_settings<'scope, 'env>(
         Ok(())
     })?;
     redis.raw_set("set_repl", set_propagation)?;
-    let check_command = scope.create_function(move |lua, given: MultiValue| {
+    let check_command = lua.create_function(move |lua, given: MultiValue| {
         if given.is_empty() {
             return Err(error_reply(NO_ARGUMENT.of(version)));
         }
         let words = given.iter().filter(|value| matches!(kind(Some(value)), "string" | "number"));
         let words: Vec<String> = words.map(Value::to_string).collect::<Result<_>>()?;
-        match link.borrow_mut().ask(lua, Request::Check(Command::new(words)))? {
+        match NodeLink::ask(lua, Request::Check(Command::new(words)))? {
             Reply::Boolean(is_allowed) => Ok(is_allowed),
             _ => Err(error_reply(format_args!("Invalid command passed to {table}.acl_check_cmd()"))),
         }
