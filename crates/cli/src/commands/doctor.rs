@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use rcsim_doctor::{COLLECT_SCRIPT, ClusterState, Input, Layout, ShownRepairs, report_with};
+use rcsim_doctor::{COLLECT_SCRIPT, ClusterState, Input, Layout, ShownRepairs, print_report, report_with};
 use rcsim_report::Interest;
 
 use crate::exit::{CommandError, Exit};
@@ -25,14 +25,23 @@ pub(crate) fn doctor(arguments: &DoctorArguments, terminal: &Terminal) -> Result
     let is_json = arguments.format == TableFormat::Json;
     let shows_all = arguments.all || (is_json && arguments.repair.is_none());
     let repairs = if shows_all { ShownRepairs::All } else { ShownRepairs::Only(number) };
+    let is_short = matches!(terminal.level, None | Some(Interest::Story));
+    let layout = Layout { width: terminal.screen_width(), repairs, is_short };
+    // `result` would break a quoted part of a command that is wider than the terminal, and so change the command.
+    let print = |text: &str| terminal.exact(&rcsim_report::escape::in_lines(text));
+    // With --repair, the answer may turn out to be an error.
+    if !is_json && arguments.repair.is_none() {
+        let mut results = Vec::new();
+        print_report(&clusters, layout, &mut |part| results.push(print(part)));
+        results.into_iter().collect::<Result<(), CommandError>>()?;
+        return Ok(Exit::Done);
+    }
+
     let (text, count) = if is_json {
         let (object, count) = rcsim_doctor::to_json(&clusters, repairs);
         (format!("{object}\n"), count)
     } else {
-        let is_short = matches!(terminal.level, None | Some(Interest::Story));
-        let (text, count) =
-            report_with(&clusters, Layout { width: terminal.screen_width(), repairs, is_short });
-        (rcsim_report::escape::in_lines(&text).to_string(), count)
+        report_with(&clusters, layout)
     };
     if arguments.repair.is_some() && number > count {
         return Err(CommandError::Message(format!(
@@ -40,8 +49,11 @@ pub(crate) fn doctor(arguments: &DoctorArguments, terminal: &Terminal) -> Result
             rcsim_protocol::phrases::counted(count, "repair")
         )));
     }
-    // `result` would break a quoted part of a command that is wider than the terminal, and so change the command.
-    terminal.exact(&text)?;
+    if is_json {
+        terminal.exact(&text)?;
+    } else {
+        print(&text)?;
+    }
     Ok(Exit::Done)
 }
 

@@ -34,6 +34,8 @@ pub struct JudgedRun {
     engine: Engine<World>,
     options: Options,
     judge: Judge,
+    /// See [`JudgedRun::unjudged`].
+    is_judged: bool,
     /// `None` in a run that code steers: that code has its own assertions.
     expectations: Option<Expectations>,
     /// The expectations that a server binary made impossible to judge; known at the end of the run.
@@ -100,6 +102,16 @@ impl JudgedRun {
         Ok(run)
     }
 
+    /// Like [`JudgedRun::steered`], for a caller that only looks at the world and never asks for findings or a summary. The
+    /// checkers see none of its records, and it keeps only those of the story.
+    pub fn unjudged(scenario: &Scenario, seed: u64) -> JudgedRun {
+        let mut run = JudgedRun::steered(scenario, seed, None);
+        run.is_judged = false;
+        run.options.keep = Keep::Story;
+        run.update_deadline();
+        run
+    }
+
     fn new(engine: Engine<World>, options: Options) -> JudgedRun {
         let scenario = engine.world().scenario();
         let view = engine.world().at(0);
@@ -107,6 +119,7 @@ impl JudgedRun {
         JudgedRun {
             impact: ImpactMeter::new(judge.service(), view),
             judge,
+            is_judged: true,
             engine,
             options,
             expectations: None,
@@ -336,8 +349,8 @@ impl JudgedRun {
 
     fn update_deadline(&mut self) {
         let expectation = self.expectation_deadline_ns();
-        self.deadline_ns =
-            self.judge.next_deadline_ns().into_iter().chain(expectation).fold(u64::MAX, u64::min);
+        let invariant = if self.is_judged { self.judge.next_deadline_ns() } else { None };
+        self.deadline_ns = invariant.into_iter().chain(expectation).fold(u64::MAX, u64::min);
     }
 
     /// Passes the results of the last event to the observer and the checkers. Most events have none.
@@ -392,7 +405,7 @@ impl JudgedRun {
             while let Some((_, write)) = writes.next_if(|(earlier_records, _)| *earlier_records <= index) {
                 self.judge.note_write(write, is_followed, &view);
             }
-            if !self.judge.observe_report_count(&records, index, &view) {
+            if self.is_judged && !self.judge.observe_report_count(&records, index, &view) {
                 self.judge.observe(&records, index, world.plan(), &self.operations, &view);
                 self.failovers.observe(record, &view);
                 self.impact.observe(record, world.plan(), view);

@@ -14,7 +14,7 @@ use crate::section::{Section, Topic};
 
 /// The answer for all clusters of the input, and the most repairs that one of them has.
 pub fn to_json(clusters: &[ClusterState], shown: ShownRepairs) -> (Value, usize) {
-    let answers = Vec::from_iter(clusters.iter().map(|cluster| Answer::of(cluster, shown)));
+    let answers = Vec::from_iter(clusters.iter().map(|cluster| Answer::of(cluster, shown, &mut |_| {})));
     let most = answers.iter().map(|answer| answer.repairs.len()).max().unwrap_or(0);
     let objects =
         Value::from_iter(clusters.iter().zip(&answers).map(|(state, answer)| cluster(state, answer)));
@@ -27,7 +27,7 @@ fn cluster(state: &ClusterState, answer: &Answer) -> Value {
         "why": answer.summary.why,
         "lost": answer.summary.lost,
         "loss": loss(state),
-        "first": answer.summary.first,
+        "first": answer.first,
         "nodes": Value::from_iter((0..state.nodes.len()).map(|index| node(state, index))),
         "sections": Value::from_iter(answer.sections.iter().map(section)),
     })

@@ -55,4 +55,4 @@ pub use cluster_state::ClusterState;
 pub use input::{COLLECT_SCRIPT, Input, PasteError};
 pub use json::to_json;
 pub use layout::{Layout, ShownRepairs};
-pub use report::{report, report_with};
+pub use report::{print_report, report, report_with};

@@ -19,7 +19,7 @@ use crate::repair::{Bench, Repair};
 use crate::repair_scenario::repair_scenario;
 use crate::risks::risks;
 use crate::section::{Section, Topic};
-use crate::summary::{Summary, first_remedy, first_step, summary};
+use crate::summary::{Summary, first_remedy, first_step, line, summary};
 use crate::view::Source;
 use crate::words::{about, joined, ranges};
 
@@ -46,11 +46,27 @@ pub fn report(clusters: &[ClusterState]) -> String {
 
 /// The answer in this layout, and the most repairs that one cluster has.
 pub fn report_with(clusters: &[ClusterState], layout: Layout) -> (String, usize) {
-    let answers = Vec::from_iter(clusters.iter().map(|cluster| Answer::of(cluster, layout.repairs)));
-    let most = answers.iter().map(|answer| answer.repairs.len()).max().unwrap_or(0);
-    let heading = several_clusters(clusters).map(|warning| layout.wrapped("", "", &warning));
-    let texts = clusters.iter().zip(&answers).map(|(cluster, answer)| answer.text(cluster, layout));
-    (Vec::from_iter(heading.into_iter().chain(texts)).join("\n"), most)
+    let mut text = String::new();
+    let most = print_report(clusters, layout, &mut |part| text.push_str(part));
+    (text, most)
+}
+
+/// Like [`report_with`], but passes on each part as soon as it is known. The trials of a large cluster take many seconds,
+/// and its diagnosis does not wait for them.
+pub fn print_report(clusters: &[ClusterState], layout: Layout, print: &mut dyn FnMut(&str)) -> usize {
+    if let Some(warning) = several_clusters(clusters) {
+        print(&layout.wrapped("", "", &warning));
+    }
+    let mut most = 0;
+    for cluster in clusters {
+        if clusters.len() > 1 {
+            print("\n");
+        }
+        let answer = Answer::of(cluster, layout.repairs, &mut |summary| print(&summary.text(layout)));
+        print(&answer.text_after_summary(cluster, layout));
+        most = most.max(answer.repairs.len());
+    }
+    most
 }
 
 /// The warning for an input with more than one cluster.
@@ -68,26 +84,37 @@ pub(crate) fn several_clusters(clusters: &[ClusterState]) -> Option<String> {
 impl ClusterState {
     /// The answer for this cluster, and a scenario that carries out each of its repairs.
     pub fn report_with_repairs(&self) -> (String, Vec<Scenario>) {
-        let answer = Answer::of(self, ShownRepairs::All);
+        let answer = Answer::of(self, ShownRepairs::All, &mut |_| {});
         let repairs = answer.repairs.iter().zip(1..);
         let scenarios = repairs.map(|(repair, number)| repair_scenario(self, repair, number)).collect();
-        (answer.text(self, Layout::default()), scenarios)
+        let layout = Layout::default();
+        (answer.summary.text(layout) + &answer.text_after_summary(self, layout), scenarios)
     }
 }
 
 /// The answer for one cluster.
 pub(crate) struct Answer {
     pub(crate) summary: Summary,
+    /// The first thing to do.
+    pub(crate) first: String,
     /// None of them is empty.
     pub(crate) sections: Vec<Section>,
     pub(crate) repairs: Vec<Repair>,
 }
 
 impl Answer {
-    pub(crate) fn of(state: &ClusterState, shown: ShownRepairs) -> Answer {
+    /// `announce` gets the summary before any repair is tried.
+    pub(crate) fn of(
+        state: &ClusterState,
+        shown: ShownRepairs,
+        announce: &mut dyn FnMut(&Summary),
+    ) -> Answer {
         let defects = diagnosis(state);
         let faults = health::faults(state);
         let wrong = [defects.clone(), faults.iter().map(|it| it.text.clone()).collect()].concat();
+        let summary = summary(state, &wrong);
+        announce(&summary);
+
         let warnings = [risks(state), health::warnings(state)].concat();
         let has_work = !defects.is_empty() || !plan(state, Strategy::Restart, Means::ALL[0]).is_empty();
         let work = Work::of(state, has_work, !defects.is_empty(), shown);
@@ -126,11 +153,11 @@ impl Answer {
             *command = Commands(state).without_made_up_ids(command);
         }
         let first = first.unwrap_or_else(|| without_work(state, !warnings.is_empty()).to_owned());
-        Answer { summary: summary(state, &wrong, first), sections, repairs: work.repairs }
+        Answer { summary, first, sections, repairs: work.repairs }
     }
 
-    fn text(&self, state: &ClusterState, layout: Layout) -> String {
-        let mut parts = vec![self.summary.text(layout)];
+    fn text_after_summary(&self, state: &ClusterState, layout: Layout) -> String {
+        let mut parts = vec![line("first  ", &self.first, layout)];
         if !layout.is_short {
             parts.push(nodes(state, layout));
         }

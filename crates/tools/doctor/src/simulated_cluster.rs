@@ -12,7 +12,7 @@ pub(crate) struct SimulatedCluster(SteeredRun);
 
 impl SimulatedCluster {
     pub(crate) fn start(scenario: &Scenario, seed: u64) -> SimulatedCluster {
-        SimulatedCluster(SteeredRun::new(JudgedRun::steered(scenario, seed, None)))
+        SimulatedCluster(SteeredRun::new(JudgedRun::unjudged(scenario, seed)))
     }
 
     pub(crate) fn now(&self) -> Span {
@@ -32,7 +32,8 @@ impl SimulatedCluster {
     }
 
     pub(crate) fn run_for(&mut self, span: Span) {
-        self.run_until(span, &|_| false);
+        let end_ns = self.0.now_ns().saturating_add(span.as_nanos());
+        self.0.advance(end_ns, &mut (), &mut |_| false);
     }
 
     pub(crate) fn run_until(&mut self, limit: Span, condition: &dyn Fn(&dyn WorldView) -> bool) {

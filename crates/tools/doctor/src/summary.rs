@@ -17,28 +17,27 @@ use crate::words::{about, slots_text};
 /// The state of the service, with its cause unless that is the first sentence of the diagnosis.
 type Service = (String, Option<String>);
 
-/// The four lines.
+/// The first three lines, which need no simulation.
 pub(crate) struct Summary {
     pub(crate) down: String,
     pub(crate) why: String,
     pub(crate) lost: String,
-    pub(crate) first: String,
 }
 
 impl Summary {
     pub(crate) fn text(&self, layout: Layout) -> String {
-        let lines = [
-            ("down?  ", &self.down),
-            ("why    ", &self.why),
-            ("lost?  ", &self.lost),
-            ("first  ", &self.first),
-        ];
-        lines.map(|(label, text)| layout.wrapped(label, "       ", text)).concat()
+        let lines = [("down?  ", &self.down), ("why    ", &self.why), ("lost?  ", &self.lost)];
+        lines.map(|(label, text)| line(label, text, layout)).concat()
     }
 }
 
+/// One of the four lines.
+pub(crate) fn line(label: &str, text: &str, layout: Layout) -> String {
+    layout.wrapped(label, "       ", text)
+}
+
 /// `wrong` has all sentences of the diagnosis.
-pub(crate) fn summary(state: &ClusterState, wrong: &[String], first: String) -> Summary {
+pub(crate) fn summary(state: &ClusterState, wrong: &[String]) -> Summary {
     let checks = [without_overview, without_masters, divided, unusable_masters];
     let found = checks.iter().find_map(|check| check(state));
     let is_serving = found.is_none();
@@ -49,7 +48,7 @@ pub(crate) fn summary(state: &ClusterState, wrong: &[String], first: String) -> 
     // A loss explains more than the dead node or the open slot that it has left behind, unless clients fail now.
     let of_loss = if is_serving { lost.cause() } else { None };
     let why = cause.as_deref().or(of_loss).or(stated).or(lost.cause()).unwrap_or("no fault was found");
-    Summary { down, why: why.to_owned(), lost: lost.headline(state), first }
+    Summary { down, why: why.to_owned(), lost: lost.headline(state) }
 }
 
 /// The first thing to do if there is a remedy that is not simulated.

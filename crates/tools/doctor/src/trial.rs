@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use rcsim_client::Program;
-use rcsim_observe::{Event, Place, WorldView};
+use rcsim_observe::{Event, Place, Record, WorldView};
 use rcsim_protocol::{Command, Reply, Slot, SlotSet};
 use rcsim_report::shell::posix;
 use rcsim_scenario::{Span, State};
@@ -24,6 +24,8 @@ const MANAGER_LIMIT: Span = Span::from_secs(300);
 const FIXED_ONE_BY_ONE: u16 = 32;
 /// The interval between two looks at the cluster.
 const INTERVAL: Span = Span::from_secs(1);
+/// Time for what does not depend on the node timeout, such as the delay before a full sync.
+const SPARE_TIME: Span = Span::from_secs(6);
 /// A cluster has settled when it was whole in this many looks in a row.
 const CALM_LOOKS: u32 = 3;
 const WHOLE: [State; 4] = [State::SlotsCovered, State::ClusterOk, State::ReplicasAttached, State::Converged];
@@ -255,7 +257,10 @@ impl<'a> RepairTrial<'a> {
         let start = self.cluster.now();
         let mut calm_looks = 0;
         let mut whole_after = None;
-        while self.cluster.now() - start < settling_time(self.state) && calm_looks < CALM_LOOKS {
+        while self.cluster.now() - start < settling_time(self.state)
+            && calm_looks < CALM_LOOKS
+            && self.may_still_change(start)
+        {
             self.cluster.run_for(INTERVAL);
             let is_whole = WHOLE.iter().all(|state| self.cluster.holds(*state))
                 && EndState::of(self.state, &self.cluster.look()).is_repaired();
@@ -263,6 +268,21 @@ impl<'a> RepairTrial<'a> {
             whole_after = if is_whole { whole_after.or(Some(self.cluster.now() - start)) } else { None };
         }
         whole_after
+    }
+
+    /// Whether a timer may still be running that the last event has started, or the last step at `start`. A FAIL flag and a
+    /// failure report last for two node timeouts (FD-14), and an election without a winner is repeated after four (EL-6).
+    fn may_still_change(&self, start: Span) -> bool {
+        let records = self.cluster.records();
+        let is_undecided = |(index, election): (usize, &Record)| {
+            let has_won =
+                |it: &Record| it.place == election.place && matches!(it.event, Event::Promoted { .. });
+            matches!(election.event, Event::ElectionStarted { .. }) && !records[index..].iter().any(has_won)
+        };
+        let timeouts = if records.iter().enumerate().any(is_undecided) { 4 } else { 2 };
+        let last_change = records.last().map_or(start, |it| Span::from_nanos(it.at_ns).max(start));
+        let patience = Span::from_millis(self.state.timeout().as_millis().saturating_mul(timeouts));
+        self.cluster.now() - last_change < patience + SPARE_TIME
     }
 
     fn outcome(&mut self, settled_after: Option<Span>) -> RepairOutcome {
