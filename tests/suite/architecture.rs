@@ -65,7 +65,7 @@ const HOUSE: &[Arrows] = &[
           "windows-sys", "xxhash-rust"],
     ),
     arrows("inspect", &["protocol", "observe", "formats", "process-api"], &["litemap"]),
-    arrows("client", &["protocol", "observe"], &["itoa", "litemap", "thiserror"]),
+    arrows("client", &["protocol", "observe"], &["indexmap", "itoa", "litemap", "thiserror"]),
     arrows(
         "scenario",
         &["shell", "protocol", "observe"],
@@ -137,6 +137,7 @@ const HOUSE: &[Arrows] = &[
         &["base64", "flate2", "serde_json"],
     ),
     arrows("lab-wasm", &["lab"], &[]),
+    arrows("allocator", &[], &["mimalloc"]),
     arrows(
         "cli",
         &[
@@ -157,6 +158,7 @@ const HOUSE: &[Arrows] = &[
             "import",
             "app-test",
             "client-suite",
+            "allocator",
         ],
         &[
             "clap",
@@ -170,7 +172,6 @@ const HOUSE: &[Arrows] = &[
             "encoding_rs_io",
             "httparse",
             "indicatif",
-            "mimalloc",
             "quick-xml",
             "rustix",
             "rustyline",

@@ -13,6 +13,7 @@
 
 use std::process::ExitCode;
 
+use rcsim_allocator as _;
 use rcsim_lab::library;
 
 use crate::commands::{
@@ -33,10 +34,6 @@ mod input;
 mod interrupt;
 mod output;
 mod stopwatch;
-
-/// mimalloc is faster than the system's allocator for small objects, and asks for huge pages, which large clusters need.
-#[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
     #[cfg(target_os = "linux")]

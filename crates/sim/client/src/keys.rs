@@ -7,6 +7,8 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
+use indexmap::IndexMap;
+use rcsim_protocol::key_hash::KeyHash;
 use rcsim_protocol::{Command, Slot, key_slot};
 
 use crate::setup::{Spread, WorkloadConfig};
@@ -37,7 +39,7 @@ pub(crate) struct ClientKeys {
     group: u32,
     spread: Spread,
     dense: Vec<Option<ClientKey>>,
-    sparse: BTreeMap<u32, ClientKey>,
+    sparse: IndexMap<u32, ClientKey, KeyHash>,
     /// The spare keys, whose numbers begin at `count`. Each comes with the first of the keys that it stands in for.
     spares: Vec<(ClientKey, u32)>,
     /// By the first of the keys that they stand in for.
@@ -61,7 +63,7 @@ impl ClientKeys {
             group: load.group,
             spread: load.spread,
             dense: if count <= MAX_TABLE_KEYS { vec![None; count as usize] } else { Vec::new() },
-            sparse: BTreeMap::new(),
+            sparse: IndexMap::default(),
             spares: Vec::new(),
             spares_of: BTreeMap::new(),
         }

@@ -164,8 +164,9 @@ impl Situation<'_> {
         }
         let backs_off = self.tries.broken_in_a_row >= 2;
         let attempts_left = u64::from(self.policy.retries.saturating_sub(self.attempts()));
-        let Some(left_ns) = left_ns.filter(|_| attempts_left > 0) else {
-            return GIVE_UP.with(if backs_off { MapUse::Refresh } else { MapUse::Keep });
+        let left_ns = match left_ns {
+            Some(left_ns) if attempts_left > 0 => left_ns,
+            _ => return GIVE_UP.with(if backs_off { MapUse::Refresh } else { MapUse::Keep }),
         };
         self.tries.retries += 1;
         if !backs_off {

@@ -41,8 +41,10 @@ impl Coverage {
     pub fn observe(&mut self, record: &Record, view: &dyn WorldView) {
         let name = record.event.name();
         let state = CoverageState::of(record.place, view);
-        let seen = match reason::of(&record.event) {
-            Some(reason) => self.event_counts.entry(format!("{name}/{reason}")).or_default(),
+        let with_reason = reason::of(&record.event).map(|reason| [name, "/", &reason].concat());
+        let name = with_reason.as_deref().unwrap_or(name);
+        let seen = match self.event_counts.get_mut(name) {
+            Some(seen) => seen,
             None => self.event_counts.entry(name.to_owned()).or_default(),
         };
         seen.times += 1;

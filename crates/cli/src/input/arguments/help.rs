@@ -1,6 +1,7 @@
 //! The layout of the help: it begins with what a command is, `rcsim --help` lists the commands in groups, and all fits
 //! into the terminal.
 
+use std::ffi::OsString;
 use std::fmt::Write;
 
 use anstyle::Style;
@@ -34,12 +35,24 @@ const SUBCOMMAND_LAYOUT: &str = "{about}\n\n{before-help}{usage-heading} {usage}
 /// Parses the arguments of this process, and lists the long names of the command's options that were typed. A request
 /// for help is an error, as in clap.
 pub(crate) fn parse() -> Result<(Arguments, Vec<String>), clap::Error> {
-    let columns = std::env::var("COLUMNS").ok().and_then(|columns| columns.parse().ok());
-    let width = columns.or_else(|| Some(terminal_size::terminal_size_of(std::io::stdout())?.0.0.into()));
-    let mut command = command(width.filter(|width| *width > 0).unwrap_or(PIPE_WIDTH));
     let words = Vec::from_iter(std::env::args_os());
+    // Laying out the help of all commands takes longer than a short run, so that is done only if it is needed.
+    let mut plain = Arguments::command();
+    for word in words.iter().skip(1).take_while(|word| *word != "--") {
+        if let Some(name) = plain.find_subcommand(word).map(|command| command.get_name().to_owned()) {
+            plain = plain.mut_subcommand(name, with_lenient_arguments);
+        }
+    }
+    parse_with(plain, &words).or_else(|_| {
+        let columns = std::env::var("COLUMNS").ok().and_then(|columns| columns.parse().ok());
+        let width = columns.or_else(|| Some(terminal_size::terminal_size_of(std::io::stdout())?.0.0.into()));
+        parse_with(command(width.filter(|width| *width > 0).unwrap_or(PIPE_WIDTH)), &words)
+    })
+}
+
+fn parse_with(mut command: Command, words: &[OsString]) -> Result<(Arguments, Vec<String>), clap::Error> {
     let matches =
-        command.try_get_matches_from_mut(&words).map_err(|error| hints::added_to(error, &command, &words))?;
+        command.try_get_matches_from_mut(words).map_err(|error| hints::added_to(error, &command, words))?;
     let arguments = Arguments::from_arg_matches(&matches).map_err(|error| error.format(&mut command))?;
     Ok((arguments, typed_options(&command, &matches)))
 }
@@ -65,7 +78,7 @@ fn command(width: usize) -> Command {
         grouped_commands(&command, width),
         heading("Options")
     );
-    completed(command.help_template(layout), width)
+    completed(with_lenient_arguments(command.help_template(layout)), width)
 }
 
 /// Gives a command and all below it what they have in common.
@@ -83,7 +96,11 @@ fn completed(mut command: Command, width: usize) -> Command {
     if let Some(text) = command.get_after_long_help().map(|text| examples(&text.to_string(), width)) {
         command = command.after_long_help(text);
     }
-    command.term_width(width).mut_args(lenient).mut_subcommands(|command| completed(command, width))
+    command.term_width(width).mut_subcommands(|command| completed(command, width))
+}
+
+fn with_lenient_arguments(command: Command) -> Command {
+    command.mut_args(lenient).mut_subcommands(with_lenient_arguments)
 }
 
 /// Words may be in any case, and paths may begin with `~/`.
