@@ -41,6 +41,7 @@ mypy ../../scripts/{client-suites,redis-suite} \
   ../../scripts/{build_site,bugs-of-binaries,reader_cost,publish-crates,planted-bugs,measure-bulk,measure-link-memory,measure-programs,measure-search,measure-trust}.py
 mypy ../../scripts/doctor-incidents
 mypy ../../scripts/check-causes.py
+mypy ../../scripts/compare-speed.py
 mypy ../../scripts/compare-profiles.py ../../scripts/compare-profiles/load.py
 mypy ../../crates/tools/app-test/src/suite/reporter.py
 mypy ../../crates/client-suite/tests/reference
