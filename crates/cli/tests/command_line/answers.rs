@@ -111,7 +111,7 @@ fn a_quiet_report_names_the_outage_whatever_the_concurrency() {
         let ended = run_text(scenario, &["-q", "--set", concurrency]);
         assert_eq!(
             ended.row("down"),
-            "5s, from T+01.000s to T+06.000s\nn1 (slots 0-5460) was cut off from clients"
+            "5s, from T+01.000s to T+06.000s\nn1 (slots 0-5460) was cut off from the client"
         );
         assert!(ended.row("requests").contains(" not served\n"), "{}", ended.stdout);
     }

@@ -218,7 +218,11 @@ fn a_failed_operation_has_its_obstacle() {
     );
     let timeline = json!([{ "at": "1s", "crash": "n4", "for": "100ms" }, command("n4", "CLUSTER FAILOVER")]);
     let unsynced = scenario(json!({ "repl-diskless-sync-delay": 20 }), timeline);
-    assert_begins_with(&unsynced, &[], &["failover of n4 timed out", "[crash-1]", "without either, in none"]);
+    assert_begins_with(
+        &unsynced,
+        &[],
+        &["failover of n4 timed out", "[crash-1]", "without any one of them, in none"],
+    );
 }
 
 #[test]
@@ -281,7 +285,7 @@ fn a_weakness_has_the_partition_that_reordered_the_news() {
             "cause: the network is partitioned between [n7]",
             "CLUSTER FAILOVER",
             "W-X-5",
-            "without either, in none",
+            "without any one of them, in none",
         ],
         &[],
     );
@@ -310,7 +314,12 @@ fn reruns_tell_causes_from_entries_that_only_coincide() {
         { "at": "3s", "crash": "n1" },
     ]);
     let banned = scenario(json!({}), timeline);
-    assert_says(&banned, &[], &["[command-1]; n1 is killed", "without either, in none"], &["command-2"]);
+    assert_says(
+        &banned,
+        &[],
+        &["[command-1]; n1 is killed", "without any one of them, in none"],
+        &["command-2"],
+    );
     assert_says(&banned, &["--reruns", "1"], &["not tested: the cause is not known"], &["cause:"]);
     assert_says(&banned, &["--reruns", "0"], &["how: "], &["cause:", "tested"]);
     assert_says(&banned, &["--format", "json"], &[r#"{"without":["command-1"],"harm":"gone"}"#], &[]);

@@ -187,7 +187,7 @@ pub type KeyValues = Vec<(&'static str, String)>;
 /// The values of a scenario that explanations quote.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct ScenarioValues {
-    /// The parameters of each entry in [`Summary::faults`], apart from its targets.
+    /// The parameters of each entry in [`crate::Summary::faults`], apart from its targets.
     pub faults: Vec<KeyValues>,
     /// `disk.fsync`.
     pub fsync: String,

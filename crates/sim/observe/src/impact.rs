@@ -33,11 +33,11 @@ pub struct Impact {
     pub write_downtimes: Vec<Downtime>,
     /// Why the time down cannot be told. There are no downtimes of either kind then.
     pub why_downtime_is_unknown: Option<String>,
-    /// Why more writes may be lost than [`Summary::losses`] lists.
+    /// Why more writes may be lost than [`crate::Summary::losses`] lists.
     pub why_losses_are_unknown: Option<String>,
     /// When the faults that outlasted the scenario were ended.
     pub healed_ns: Option<u64>,
-    /// Those faults, as indexes into [`Summary::faults`].
+    /// Those faults, as indexes into [`crate::Summary::faults`].
     pub healed_faults: Vec<usize>,
     /// The requests of all clients of the scenario. Those that were due after `healed_ns` do not count, because the time
     /// that a run then waits for the recovery depends on its settings.
@@ -383,7 +383,7 @@ pub struct Latency {
 /// What happened from the start of a fault until the next fault that met a recovered cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FaultImpact {
-    /// The index of its entry in [`Summary::faults`].
+    /// The index of its entry in [`crate::Summary::faults`].
     pub fault: usize,
     /// Its start.
     pub from_ns: u64,

@@ -66,7 +66,7 @@ fn gain(change: &TriedChange, with: TrialCost, run: &Summary) -> String {
             rounded(with.without_writes_ns),
             rounded(without.without_writes_ns)
         ),
-        false if with.not_served == without.not_served => "no more unserved requests".to_owned(),
+        false if with.not_served == without.not_served => "as many unserved requests as before".to_owned(),
         false => format!(
             "{} not served instead of {}",
             counted_with_commas(with.not_served, "request"),

@@ -1,5 +1,5 @@
 //! The lines at the end of every report: time down, requests served, writes lost, what is still wrong, and what was not
-//! judged. The figures are those of [`Impact`].
+//! judged. The figures are those of [`rcsim_observe::Impact`].
 //!
 //! | Module | Contents |
 //! |---|---|
@@ -159,7 +159,8 @@ fn requests(run: &Summary) -> AnswerRow {
             row(Style::Doubt, "not measured, because the scenario has no clients".to_owned())
         }
         _ if requests.due() == 0 => row(Style::Doubt, "the clients sent none".to_owned()),
-        0 => row(Style::Good, format!("all {due} served")),
+        0 if impact.downtimes.is_empty() => row(Style::Good, format!("all {due} served")),
+        0 => row(Style::Good, format!("all {due} served, counting those that waited or were retried")),
         missed => {
             let share = percent(requests.served, requests.due());
             let fates = [

@@ -34,7 +34,10 @@ pub fn rows(run: &Summary, harms: &[TestedHarm], has_details: bool) -> Vec<Answe
             && harms[index - 1].has_cause()
             && harms[index - 1].factors == harm.factors;
         if is_repeated {
-            rows.push(AnswerRow::new("cause", Style::Heading, format!("{topic}the same")));
+            // Two expectations may have missed their aims by the same harm.
+            if harm_in_words(run, &harms[index - 1]) != harm_in_words(run, harm) {
+                rows.push(AnswerRow::new("cause", Style::Heading, format!("{topic}the same as above")));
+            }
             continue;
         }
         let mut own = rows_of_harm(run, harm, has_details);
@@ -61,7 +64,10 @@ fn rows_of_harm(run: &Summary, harm: &TestedHarm, has_details: bool) -> Vec<Answ
         0 => doubt("not tested", format!("the cause is not known, because {why}")),
         _ => doubt(
             "narrowed",
-            format!("this is enough, but some of it may not matter, because {why}: {}", factors()),
+            format!(
+                "{}. That is enough for it, but it is not known which parts are needed, because {why}",
+                factors()
+            ),
         ),
     };
     let how = if harm.how.is_empty() { None } else { row("how", harm.how.join("; ")) };
@@ -137,14 +143,17 @@ fn test_in_words(run: &Summary, harm: &TestedHarm, odds: Odds, hits_without: u64
     let roles = match harm.masters.len() {
         0 => String::new(),
         count => {
-            let master = agreeing(count, "master", "masters");
-            format!(", and {} as {master} as in this run", named(&harm.masters, &run.names))
+            let master = agreeing(
+                count,
+                "master (as after an earlier failover",
+                "masters (as after earlier failovers",
+            );
+            format!(", and with {} as {master} of this run)", named(&harm.masters, &run.names))
         }
     };
     let needed = harm.factors.iter().filter(|it| !matches!(it, Factor::Defeated(_))).count();
     let (only, one) = match needed {
         1 => ("this", "it"),
-        2 => ("these", "either"),
         _ => ("these", "any one of them"),
     };
     let without = match (odds.hits, hits_without) {
@@ -170,7 +179,9 @@ fn factors_in_words(run: &Summary, factors: &[Factor], has_details: bool) -> Str
     let clause = |factor: &&Factor| match factor {
         Factor::Safeguard(rule) => format!("the safeguard {} is switched off", rule.name()),
         Factor::Entry(executions) => entry_in_words(run, executions),
-        Factor::Defeated(executions) => format!("in spite of this: {}", entry_in_words(run, executions)),
+        Factor::Defeated(executions) => {
+            format!("this did not prevent it: {}", entry_in_words(run, executions))
+        }
     };
     let mut clauses = Vec::from_iter(needed[..shown].iter().map(clause));
     clauses

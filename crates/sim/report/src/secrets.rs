@@ -2,7 +2,7 @@
 //! its arguments and in URLs.
 //!
 //! Servers, test runners and reports all shorten what they quote, each in its own way. So a secret is recognised by its
-//! [pieces], and not only as a whole.
+//! pieces, and not only as a whole.
 //!
 //! Code that rewrites or stores a program's text masks it first, with [`Secrets::of`] its run. Whatever that has missed
 //! is caught by [`outgoing`], through which all output of the command passes.

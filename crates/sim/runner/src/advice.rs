@@ -10,7 +10,7 @@ use std::cell::Cell;
 use rcsim_observe::impact::{DownCause, HarmKind, TestedHarm, TrialCost, TriedChange};
 use rcsim_observe::summary::{Summary, Verdict};
 use rcsim_protocol::{SharedSort, SlotSet};
-use rcsim_scenario::{Scenario, Span};
+use rcsim_scenario::{FaultTimes, Scenario, Span};
 use rcsim_world::Servers;
 
 use crate::options::{Keep, Options};
@@ -28,6 +28,10 @@ const LOSING_SEEDS: usize = 2;
 const MOST_SEEDS: u64 = 6;
 /// A rollout that waits for each sync may not finish by `until`. It is tried again with so many times the time.
 const LONGER: u64 = 3;
+/// A change puts a restart or a failover off by at most so many node timeouts.
+const LONGEST_DELAY_TIMEOUTS: u64 = 2;
+/// The time for an election and a full sync after that, in ns.
+const SYNC_NS: u64 = 10_000_000_000;
 
 /// Reads the run's scenario again with these further paths and values of `--set`; `None` if they make it invalid.
 pub type ChangedScenario<'a> = &'a dyn Fn(&[(String, String)]) -> Option<Scenario>;
@@ -92,9 +96,25 @@ fn with_same_cause(variant: &Scenario, scenario: &Scenario, run: &Summary) -> Sc
     let is_loss =
         |it: &&TestedHarm| matches!(it.kind, HarmKind::LostWrites { .. } | HarmKind::LostKeys { .. });
     match run.impact.causes.iter().find(is_loss) {
-        Some(harm) if harm.has_cause() => crate::reduced_scenario(&plan, run, harm),
+        Some(harm) if harm.has_cause() => {
+            let mut reduced = crate::reduced_scenario(&plan, run, harm);
+            // A change may make a rollout wait for any time.
+            if reduced.rollout_marks().next().is_none() {
+                reduced.until = reduced.until.min(end_of_cause(&reduced, scenario, run, harm));
+            }
+            reduced
+        }
         _ => Scenario { nemesis: None, ..plan },
     }
+}
+
+/// A time at which a harm has come, or will not come any more, even if a change has put it off.
+fn end_of_cause(variant: &Scenario, scenario: &Scenario, run: &Summary, harm: &TestedHarm) -> Span {
+    let faults = run.faults.iter().filter(|fault| variant.entry(&fault.id).is_some());
+    let ends_ns = faults.flat_map(|fault| &fault.executions).map(|it| it.end_ns.unwrap_or(u64::MAX));
+    let timeout_ms = FaultTimes::of(variant).timeout_ms.max(FaultTimes::of(scenario).timeout_ms);
+    let delay_ns = timeout_ms.saturating_mul(LONGEST_DELAY_TIMEOUTS * 1_000_000).saturating_add(SYNC_NS);
+    Span::from_nanos(ends_ns.fold(harm.at_ns, u64::max).saturating_add(delay_ns))
 }
 
 struct Reruns<'a> {

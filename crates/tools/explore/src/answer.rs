@@ -52,8 +52,11 @@ fn cost_rows(tally: &Tally) -> Vec<AnswerRow> {
 
 /// The damage at the end, the known weaknesses, and what was not judged.
 fn closing_rows(tally: &Tally) -> Vec<AnswerRow> {
-    let mut rows =
-        vec![AnswerRow::listing("at the end", Style::Down, tally.damage.at_the_end(), "no damage found")];
+    let damage = tally.damage.at_the_end();
+    let has_losses = tally.damage.lost_writes.sum() > 0 || tally.damage.lost_keys.sum() > 0;
+    let otherwise =
+        if has_losses { "no damage found other than the losses above" } else { "no damage found" };
+    let mut rows = vec![AnswerRow::listing("at the end", Style::Down, damage, otherwise)];
     let weaknesses = tally.weakness_clauses();
     if !weaknesses.is_empty() {
         rows.push(AnswerRow::listing("weaknesses", Style::Down, weaknesses, ""));

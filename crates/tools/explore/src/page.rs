@@ -17,7 +17,6 @@ use crate::outcome::Weight;
 use crate::spread::Spread;
 use crate::sweep::{Swept, outcome_and_summary};
 use crate::sweep_definition::SweepDefinition;
-use crate::tally::Tally;
 use histogram::{Unit, histogram};
 
 /// The style sheet of the page.
@@ -49,7 +48,7 @@ pub fn page(
             "<section>\n<h2 class=\"{}\">{}</h2>\n{}</section>\n",
             class(style),
             text(&verdict),
-            answer(&summary(&swept.tally))
+            answer(&crate::answer::rows(&swept.tally))
         ),
         findings(&report),
         figures(&report, servers),
@@ -57,18 +56,6 @@ pub fn page(
         format!("<p>To repeat or resume the sweep: {}</p>\n", code(&about.again)),
     ];
     document(&format!("{} – rcsim explore", description.scenario.name), PAGE_STYLE, &sections.concat())
-}
-
-/// The rows of the sweep. That about the end judges only the cluster, but the page also shows the keys that are missing then.
-fn summary(tally: &Tally) -> Vec<AnswerRow> {
-    let mut rows = crate::answer::rows(tally);
-    let has_losses = tally.damage.lost_writes.sum() > 0 || tally.damage.lost_keys.sum() > 0;
-    for row in &mut rows {
-        if has_losses && row.label == "at the end" && row.style == Style::Good {
-            *row = AnswerRow::new(row.label, Style::Doubt, "no damage found other than the losses above");
-        }
-    }
-    rows
 }
 
 fn answer(rows: &[AnswerRow]) -> String {

@@ -1,14 +1,14 @@
 //! The outages of a run in words: how long, when, which slots, and why.
 
 use rcsim_observe::impact::{DownCause, DownPhase, Downtime, ShardDowntime};
-use rcsim_observe::{Harm, Place, Summary};
+use rcsim_observe::{ActionKind, FaultLedger, Harm, Place, Summary};
 use rcsim_protocol::SharedSort;
 use rcsim_protocol::phrases::counted_with_commas;
 
 use super::AnswerRow;
 use super::causes::{distinct, past_tense, slots_of};
 use crate::ending::slots_or_all;
-use crate::narration::named;
+use crate::narration::{named, shortened_list};
 use crate::paint::Style;
 use crate::time::{rounded, second_digits, stamp};
 
@@ -29,7 +29,7 @@ pub enum TimeDown<'a> {
     Unknown(&'a str),
     /// No slot went down, but some were never served.
     NeverServed,
-    /// In ns. It is a lower bound if [`Impact::is_still_down`].
+    /// In ns. It is a lower bound if [`rcsim_observe::Impact::is_still_down`].
     Measured(u64),
 }
 
@@ -56,10 +56,12 @@ impl TimeDown<'_> {
 
 /// Whether a fault has made links slow or lossy, which can stop requests although no slot counts as down.
 pub fn has_degraded_links(run: &Summary) -> bool {
-    let started = run.faults.iter().filter(|fault| !fault.executions.is_empty());
-    started
-        .filter_map(|fault| fault.kind)
-        .any(|it| it.harm() == Some(Harm::DegradesLinks) && !it.needs_request())
+    degrading_faults(run).next().is_some()
+}
+
+fn degrading_faults(run: &Summary) -> impl Iterator<Item = &FaultLedger> {
+    let degrades = |kind: ActionKind| kind.harm() == Some(Harm::DegradesLinks) && !kind.needs_request();
+    run.faults.iter().filter(move |fault| !fault.executions.is_empty() && fault.kind.is_some_and(degrades))
 }
 
 pub(super) fn row(run: &Summary, has_details: bool) -> AnswerRow {
@@ -92,7 +94,8 @@ pub(super) fn row(run: &Summary, has_details: bool) -> AnswerRow {
 
 pub(super) fn caveat(run: &Summary) -> Option<String> {
     let advice = if run.names.clients.is_empty() { ", so add a client" } else { "" };
-    has_degraded_links(run).then(|| format!("{DEGRADED_LINKS}{advice}"))
+    let faults = Vec::from_iter(degrading_faults(run).map(|fault| fault.id.clone()));
+    (!faults.is_empty()).then(|| format!("{DEGRADED_LINKS}{advice} [{}]", shortened_list(faults)))
 }
 
 /// A line for each of the longest outages, in order of time.
@@ -178,10 +181,12 @@ fn cause(shards: &[&ShardDowntime], end_ns: u64, run: &Summary) -> String {
     let slots = slots_or_all(&slots_of(&mut shards.iter().map(|shard| &shard.slots)));
     let masters = distinct(&mut shards.iter().map(|shard| shard.master));
     // Without simulated clients, a master counts as cut off if it is in the minority, wherever the applications are.
-    let has_clients = run.names.clients.len() > run.applications.len();
+    let clients = run.names.clients.len().saturating_sub(run.applications.len());
     let what = match (shards[0].cause, past_tense(shards[0].cause, masters.len())) {
         (DownCause::FromStart, what) => return format!("{slots} {what}"),
-        (DownCause::CutOff, what) if has_clients => format!("{what} from clients"),
+        (DownCause::CutOff, what) if clients == 1 => format!("{what} from the client"),
+        // A client on the side of the minority still reaches it.
+        (DownCause::CutOff, what) if clients > 1 => format!("{what} from some or all clients"),
         (_, what) => what,
     };
     let mut successors =

@@ -3,8 +3,8 @@
 use std::cmp::Reverse;
 
 use litemap::LiteMap;
-use rcsim_observe::Summary;
 use rcsim_observe::impact::{DownCause, DownPhase, Downtime};
+use rcsim_observe::{Place, Summary};
 use rcsim_protocol::SharedSort;
 use rcsim_protocol::phrases::counted_with_commas;
 
@@ -41,7 +41,15 @@ pub(super) fn row(run: &Summary) -> Option<AnswerRow> {
         let slots = slots_or_all(&slots_of(&mut phases.iter().map(|phase| phase.slots)));
         let who = named(&masters, &run.names);
         let did = past_tense(*cause, masters.len());
-        format!("{}, first at {}: {who} ({slots}) {did}", rounded(ns), time(phases[0].ns.start))
+        let own_ns = |master: &Place| {
+            covered_ns(&Vec::from_iter(phases.iter().filter(|it| it.master == Some(*master)).cloned()))
+        };
+        let in_turn = if masters.iter().any(|it| 2 * own_ns(it) < ns) {
+            ", some for only a part of that time"
+        } else {
+            ""
+        };
+        format!("{}, first at {}: {who} ({slots}) {did}{in_turn}", rounded(ns), time(phases[0].ns.start))
     });
     Some(
         AnswerRow::new("no writes", Style::Down, format!("{}{so_far}{when}{included}", rounded(total_ns)))

@@ -121,7 +121,8 @@ impl TrackedExpectation {
         let ClientFacts { operations, ledger, .. } = *facts;
         let clients = &facts.world.scenario().clients;
         let requests = |client: &Option<String>| {
-            let (number, out_of) = (facts.requests)(number_of(client.as_deref(), clients));
+            let client = number_of(client.as_deref(), clients);
+            let (number, out_of) = (facts.requests)(client);
             Tally { number, out_of }
         };
         let (tally, result) = match &self.spec {

@@ -4,6 +4,7 @@ use std::ops::RangeInclusive;
 
 use rcsim_observe::impact::{HarmKind, TestedHarm};
 use rcsim_observe::{Event, Finding, LossCause, Place};
+use rcsim_protocol::SLOT_COUNT;
 use rcsim_report::{attributions, reason_text};
 
 use super::evidence;
@@ -131,8 +132,10 @@ fn takeover(run: RecordedRun<'_>, winner: Place, period: RangeInclusive<u64>) ->
 /// How far the failover of a master had come by `at_ns`, and what stood in its way.
 fn of_outage(run: RecordedRun<'_>, master: Place, from_ns: u64, at_ns: u64) -> Vec<String> {
     let name = run.names.place(master);
-    let shards = run.impact.downtimes.iter().flat_map(|it| &it.shards);
-    let Some(shard) = shards.into_iter().find(|it| it.master == Some(master) && it.from_ns == from_ns) else {
+    let mut shards =
+        run.impact.downtimes.iter().flat_map(|outage| outage.shards.iter().map(move |it| (outage, it)));
+    let Some((outage, shard)) = shards.find(|(_, it)| it.master == Some(master) && it.from_ns == from_ns)
+    else {
         return Vec::new();
     };
     let during = &run.records[run.count_until(from_ns)..run.count_until(shard.until_ns.unwrap_or(u64::MAX))];
@@ -144,6 +147,10 @@ fn of_outage(run: RecordedRun<'_>, master: Place, from_ns: u64, at_ns: u64) -> V
         .find(|it| matches!(it.event, Event::Promoted { old_master: Some(old), .. } if is_master(old)));
 
     let mut clauses = vec![rcsim_report::answer::shard_in_words(shard, &run)];
+    if outage.all_slots_ns > 0 && shard.slots.len() < SLOT_COUNT {
+        let length = rcsim_report::time::rounded(outage.all_slots_ns);
+        clauses.push(format!("for {length} of this outage, all other slots were down too"));
+    }
     if let Some(marked) = marked {
         let timeout = marked.place.and_then(|it| run.states.at(it, marked.at_ns)).map(|it| {
             format!(
