@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Compares the speed of two versions of rcsim, and prints the tables of docs/reference/performance.md.
 
-Each version is a commit of this repository or the path of a program. A commit is built with `cargo install`, and also as
-the dependency of an empty crate, and both builds are timed. The two versions then take turns on one core. Times are
+Each version is a commit of this repository or the path of a program. A commit is built with `cargo install`, and also
+as the dependency of an empty crate, and both builds are timed. The two versions then take turns on one core. Times are
 processor seconds, and each figure is the median of all rounds. The last two rows need redis-server and redis-benchmark.
 """
 
