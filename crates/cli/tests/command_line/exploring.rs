@@ -254,7 +254,7 @@ fn the_page_of_a_sweep_that_lost_writes_does_not_call_its_end_undamaged() {
     let scenario = "library/isolated-master-with-clients";
     let ended = rcsim(&["explore", scenario, "--seeds", "1", "--html", path(&page)]);
     let html = fs::read_to_string(&page).expect(&ended.stderr);
-    assert!(html.contains("<dt class=\"warn\">at the end</dt>") && !html.contains("-v shows"), "{html}");
+    assert!(html.contains("no damage found other than the losses") && !html.contains("-v shows"), "{html}");
     assert!(html.contains(&format!("rcsim run --html seed-1.html {scenario} --seed 1")), "{html}");
 }
 

@@ -121,10 +121,7 @@ impl Obstacle<'_> {
                 format!("{name} itself did not run from {} to {}", time(stop), time(back))
             }
             Obstacle::Unsuspected(master) => {
-                format!(
-                    "{name} replicates {}, and does not suspect it, so it starts no election",
-                    node(master)
-                )
+                format!("{name} replicates {}, and does not suspect it of failing", node(master))
             }
             Obstacle::MasterAway { master, stop, back } => master_away(replica, *master, *stop, *back),
             Obstacle::FewSuspicions { master, doubters } => {
