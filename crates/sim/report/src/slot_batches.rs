@@ -145,6 +145,12 @@ mod tests {
     }
 
     #[test]
+    fn a_slot_that_is_assigned_to_its_owner_does_not_move() {
+        let told = told(&[moved(0, 2, (Some(1), Some(1)), 7, Command)], Interest::Detail);
+        assert_eq!(told, ["n3 sees that slot 7 still belongs to n2 | set by an operator's command"]);
+    }
+
+    #[test]
     fn slots_without_an_owner_march_too() {
         let gone = (0..3).map(|slot| moved(2 * u64::from(slot), 1, (Some(0), None), slot, Command));
         let covered = (0..3).map(|slot| moved(2 * u64::from(slot) + 1, 1, (None, Some(1)), slot, Command));

@@ -43,8 +43,11 @@ fn slots_moved(event: &Event, names: &Names) -> Sentence {
         unreachable!("only slots-moved is told here, not {}", event.name())
     };
     let slots = if *count == 1 { format!("slot {first}") } else { format!("{count} slots") };
-    let of = from.map(|from| format!(" of {}", names.node(from))).unwrap_or_default();
+    let former = from.filter(|from| Some(*from) != *to);
+    let of = former.map(|from| format!(" of {}", names.node(from))).unwrap_or_default();
     let where_to = match (to, *count) {
+        // SETSLOT NODE also goes to the nodes that have heard of the new owner already.
+        (Some(to), 1) if *from == Some(*to) => format!("still belongs to {}", names.node(*to)),
         (Some(to), 1) => format!("now belongs to {}", names.node(*to)),
         (Some(to), _) => format!("now belong to {}", names.node(*to)),
         (None, 1) => "has no owner now".to_owned(),

@@ -137,8 +137,10 @@ fn of_client(client: Option<&str>) -> String {
 fn availability(tally: Tally, client: Option<&str>, at_least: Ratio) -> Shortfall {
     let expected = format!("the scenario expects at least {}", percent(at_least));
     let millionths = (u128::from(tally.number) * 1_000_000 / u128::from(tally.out_of)) as u64;
-    // The share is rounded down, so that it never seems to reach the expected one.
-    let tenths = millionths / 1000;
+    // The share is rounded as in the row `requests`, unless it would then seem to reach the expected one.
+    let nearest = (millionths + 500) / 1000;
+    let seems_enough = nearest * u64::from(at_least.denominator) >= 1000 * u64::from(at_least.numerator);
+    let tenths = if seems_enough { millionths / 1000 } else { nearest };
     let happened = format!(
         "{}.{}% of {}{} were answered",
         tenths / 10,
