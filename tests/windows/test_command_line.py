@@ -125,7 +125,7 @@ def test_real_time_finds_a_bug_behind_a_batch_file_and_repeats_it() -> None:
     for option in ["--out", "--resume"]:
         report = rcsim(rf"test --real-time --shard 1/99 {option} out --format json -- .\till counts", code=1)
     [finding] = json.loads(report)["findings"]
-    assert finding["id"] == "wrong result: AssertionError: counted twice"
+    assert finding["id"] == "wrong result: AssertionError: counted twice (INCR b)"
     assert "counted twice" in paste(finding["command"], code=1)
 
 
