@@ -20,7 +20,7 @@ type Check = fn(&Question<'_>, &[&str]) -> Option<bool>;
 
 /// The first pattern that fits a sentence decides.
 pub(super) const PATTERNS: &[(&str, Check)] = &[
-    ("{} replicates {}, and does not suspect it", |q, w| {
+    ("{} replicates {}, and does not suspect it of failing", |q, w| {
         let node = q.truth.at(q.until_ns).node(q.asked(w[0])?)?;
         Some(q.is(node.master?, w[1]) && !node.suspects.contains(&node.master?))
     }),
@@ -296,7 +296,7 @@ const WITHOUT_CLAIM: [&str; 3] = [
 impl Question<'_> {
     /// Checks a remark, and returns its pattern.
     pub(super) fn check(&self, remark: &str) -> Result<&'static str, &'static str> {
-        let text = remark.strip_prefix("cause: ").unwrap_or(remark);
+        let text = remark.strip_prefix("cause: ").or(remark.strip_prefix("how: ")).unwrap_or(remark);
         let is_cause = |(_, word, said): &&(LossCause, &str, &str)| text == format!("{said} ({word})");
         if let Some((cause, ..)) = LossCause::ALL.iter().find(is_cause) {
             return if self.run.losses.iter().any(|loss| loss.cause == *cause) {
