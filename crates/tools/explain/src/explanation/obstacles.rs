@@ -15,7 +15,7 @@ use std::collections::BTreeSet;
 
 use rcsim_observe::reason::{CannotFailover, ManualFailoverKind};
 use rcsim_observe::{Event, Names, Place};
-use rcsim_protocol::{Gather, SharedSort};
+use rcsim_protocol::{Gather, NodeIx, SharedSort};
 
 use super::event_sequences::{broken_off, last_step_towards};
 use super::refusal;
@@ -174,6 +174,15 @@ impl<'a> Replica<'a> {
     fn new(run: RecordedRun<'a>, place: Place, from_ns: u64, until_ns: u64) -> Self {
         let until_ns = until_ns.min(run.sim_ns);
         Replica { run, place, from_ns, until_ns, end: run.count_until(until_ns) }
+    }
+
+    /// Whether it has had a FAIL flag on a node since the record `from`, even if it has cleared that flag again.
+    fn has_had_fail_flag(self, node: NodeIx, from: usize) -> bool {
+        let shows_flag = |event: &Event| {
+            matches!(event, Event::Fail { .. } | Event::FailReceived { .. } | Event::FailCleared { .. })
+                && event.about() == Some(node)
+        };
+        self.run.last_at(self.place, from..self.end, shows_flag).is_some()
     }
 
     fn name(self) -> String {

@@ -51,13 +51,8 @@ fn explain_other_views<'a>(replica: Replica<'a>, master: NodeIx, found: &mut Obs
     let Some(last) = suspicions.into_iter().max() else { return };
     let marked = (run.count_until(replica.from_ns)..end)
         .rfind(|index| matches!(run.records[*index].event, Event::Fail { subject, .. } if subject == master));
-    let shows_flag = |event: &Event| {
-        matches!(event, Event::Fail { .. } | Event::FailReceived { .. } | Event::FailCleared { .. })
-            && event.about() == Some(master)
-    };
     match marked {
-        // The replica had the flag too, and has cleared it since.
-        Some(marked) if run.last_at(replica.place, marked..end, shows_flag).is_some() => {}
+        Some(marked) if replica.has_had_fail_flag(master, marked) => {}
         Some(marked) => found.add(replica, Obstacle::FailUnheard { master, marked }, [marked]),
         None => found.add(replica, Obstacle::FewSuspicions { master, doubters }, [last]),
     }

@@ -24,6 +24,7 @@ pub(super) fn explain_missing_fail<'a>(replica: Replica<'a>, attempt: &Attempt, 
         .filter_map(|place| open_flag(run, place, master, end))
         .find(|flag| matches!(run.records[*flag].event, Event::Fail { .. }));
     match marked.and_then(|marked| Some((marked, run.records[marked].place?))) {
+        Some((marked, _)) if replica.has_had_fail_flag(master, marked) => {}
         Some((marked, by)) => {
             found.add(replica, Obstacle::FailUnheard { master, marked }, [marked]);
             found.records.extend(fault_between(run, end, &[place, by], end_ns));
