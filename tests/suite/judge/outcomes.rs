@@ -112,6 +112,44 @@ fn the_reason_names_what_kept_an_invariant_from_being_judged() {
     }
 }
 
+const NEW_PORT: &str =
+    r#"{ "at": "2s", "command": { "node": "n2", "argv": ["CONFIG", "SET", "port", "7000"] } }"#;
+
+/// Nobody can connect to n2 again, so a peer that suspects it never gets the PONG that would clear the flag.
+#[test]
+fn recovery_is_not_judged_while_a_new_client_port_hides_the_bus_dv_107() {
+    let cut = r#"[{ "at": "1s", "cut": { "from": "n2", "to": "*" }, "for": "4s" }]"#;
+    for version in ["redis-7.0", "redis-7.4"] {
+        let changes = [
+            ("cluster.version", version),
+            ("cluster.replicas", "0"),
+            ("timeline", cut),
+            ("timeline.+", NEW_PORT),
+        ];
+        let summary = run(HEALTHY, &changes);
+        assert_eq!(why_unjudged(&summary, "L2"), Some("n2 announced an address that does not lead to it"));
+        assert_eq!(summary.verdict, Verdict::Vacuous, "the cluster is still down");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_new_client_port_excuses_nothing_once_the_bus_can_be_reached_dv_107() {
+    let old_port =
+        r#"{ "at": "3s", "command": { "node": "n2", "argv": ["CONFIG", "SET", "port", "6379"] } }"#;
+    let rewrite = r#"{ "at": "3s", "sh": "redis-cli -h n2 -p 7000 CONFIG REWRITE" }"#;
+    let restart = r#"{ "at": "4s", "crash": "n2", "for": "100ms" }"#;
+    for repair in [
+        &[("cluster.settings.cluster-port", "16379")][..],
+        &[("timeline.+", old_port)],
+        &[("timeline.+", restart)],
+        &[("timeline.+", rewrite), ("timeline.+", restart)],
+    ] {
+        let summary = run(STAYS_DOWN, &[&[("timeline.+", NEW_PORT)], repair].concat());
+        assert_eq!(findings(&summary), ["L2", "L5"], "{repair:?}");
+    }
+}
+
 #[test]
 fn a_run_waits_for_a_program_that_soon_ends() {
     let summary = run(HEALTHY, &[("timeline", r#"[{ "at": "59s", "sh": "sleep 10" }]"#)]);

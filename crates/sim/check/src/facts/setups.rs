@@ -24,6 +24,8 @@ struct NodeSetup {
 #[derive(Clone, Default)]
 pub(crate) struct Setups {
     nodes: LiteMap<Place, NodeSetup>,
+    /// The bus port with which each process has started. CONFIG SET does not move the bus (DV-107).
+    bus_ports: LiteMap<Place, u16>,
     /// The smallest and the greatest clock error, in ns.
     clock_errors_ns: Option<(i64, i64)>,
 }
@@ -33,11 +35,19 @@ impl Setups {
     pub(crate) fn clock_spread_ns(&self) -> u64 {
         self.clock_errors_ns.map_or(0, |(behind, ahead)| ahead.abs_diff(behind))
     }
+
+    /// The port at which a running node accepts bus links.
+    fn bus_port(&mut self, place: Place, node: &dyn NodeView) -> u16 {
+        *self.bus_ports.entry(place).or_insert_with(|| node.settings().bus_port())
+    }
 }
 
 impl Facts {
     /// Reads the nodes that a record may concern.
     pub(super) fn observe_setups(&mut self, record: &Record, world: &dyn WorldView) {
+        if let (Event::Started { .. }, Some(place)) = (&record.event, record.place) {
+            self.setups.bus_ports.remove(&place);
+        }
         match (&record.event, record.place) {
             (Event::FaultStarted { .. } | Event::FaultEnded { .. } | Event::ClockJumped { .. }, _) => {
                 self.read_setups(world);
@@ -60,7 +70,7 @@ impl Facts {
 
     fn read_setup(&mut self, place: Place, world: &dyn WorldView) {
         let node = world.node(place);
-        let setup = node.map(|node| NodeSetup::of(place, node, world));
+        let setup = node.map(|node| NodeSetup::of(place, node, self.setups.bus_port(place, node), world));
         if self.setups.nodes.get(&place) == setup.as_ref() {
             return;
         }
@@ -80,9 +90,14 @@ impl Facts {
 }
 
 impl NodeSetup {
-    fn of(place: Place, node: &dyn NodeView, world: &dyn WorldView) -> NodeSetup {
+    fn of(place: Place, node: &dyn NodeView, bus_port: u16, world: &dyn WorldView) -> NodeSetup {
         let settings = node.settings();
         let announces = !settings.cluster_announce_ip.is_empty() || settings.cluster_announce_bus_port != 0;
+        let announces_wrong_address =
+            announces && node.peer(node.me()).is_some_and(|myself| !world.has_address(place, myself.address));
+        // The node's own address is no guide here, because only some versions update it after CONFIG SET port.
+        let announces_closed_port =
+            settings.cluster_announce_bus_port == 0 && settings.bus_port() != bus_port;
         NodeSetup {
             timeouts: [
                 settings.cluster_node_timeout,
@@ -99,8 +114,7 @@ impl NodeSetup {
                 settings.cluster_require_full_coverage,
             ],
             drift_ppm: world.clock_drift_ppm(place),
-            is_misaddressed: announces
-                && node.peer(node.me()).is_some_and(|myself| !world.has_address(place, myself.address)),
+            is_misaddressed: announces_wrong_address || announces_closed_port,
         }
     }
 }
