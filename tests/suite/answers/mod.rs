@@ -32,7 +32,7 @@ use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::path::Path;
 
-use rcsim_observe::Summary;
+use rcsim_observe::{Operation, Summary};
 use rcsim_runner::{Keep, Options, Servers};
 use rcsim_scenario::Scenario;
 use serde_json::{Value, json};
@@ -161,6 +161,27 @@ fn clients_confirm_the_closing_lines() {
     ] {
         assert!(claims.contains_key(kind), "no report had {kind}; use more seeds");
     }
+}
+
+#[test]
+#[ignore = "slow"]
+fn an_instant_takeover_excuses_its_failed_requests_but_no_later_outage() {
+    if !application::IS_SUPPORTED {
+        return;
+    }
+    let mut plan = generator::without_faults();
+    plan["timeline"] = json!([
+        { "at": "1s", "exec": [application::PATH], "as": application::HOST },
+        { "when": { "command": "*", "nth": 2 }, "lose-write": true, "for": "500ms" },
+        { "at": "2s", "crash": "masters", "for": "500ms" },
+    ]);
+    let mut report = Report::of(plan, 1, &Servers::default());
+    let is_early_failure = |it: &Operation| !it.outcome.is_ok() && history::ms(it.ended_ns) < 1_500.0;
+    assert!(report.run.operations.iter().any(is_early_failure));
+    assert_eq!(outages::check(&report), Ok(()));
+
+    report.answer["outages"] = json!([]);
+    assert!(outages::check(&report).is_err_and(|complaint| complaint.starts_with("a request failed")));
 }
 
 #[test]

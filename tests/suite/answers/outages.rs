@@ -3,7 +3,7 @@
 
 use std::ops::{Range, RangeInclusive};
 
-use rcsim_observe::Operation;
+use rcsim_observe::{ActionKind, Operation};
 use rcsim_protocol::key_slot;
 use serde_json::Value;
 
@@ -15,6 +15,8 @@ use super::{Report, ensure, list, text};
 const EDGE_MS: f64 = 110.0;
 /// After an outage the client needs this long for a new slot map, since it may first ask nodes that do not answer.
 const NEW_MAP_MS: f64 = 3_000.0;
+/// The client waits this long between two requests for the slot map.
+const MAP_PAUSE_MS: f64 = 500.0;
 
 /// The causes with which a master still answers, each with its error.
 const ERRORS: [(&str, &str); 6] = [
@@ -100,6 +102,7 @@ fn check_request(
             let pauses = of_writes.iter().filter(|claim| claim.cause == "client-pause");
             claims.iter().chain(pauses).filter(has_slot).any(|claim| touches(claim, NEW_MAP_MS))
                 || is_in_short_block(sent_ms, claims.iter().filter(has_slot), report)
+                || follows_instant_takeover(sent_ms..ended_ms, report)
         }
     };
     ensure(is_excused, || "a request failed while its slot is said to be served".to_owned())
@@ -115,6 +118,15 @@ fn is_in_short_block<'a>(sent_ms: f64, claims: impl Iterator<Item = &'a Claim<'a
     ends_ms.any(|end_ms| {
         starts_ms.clone().any(|ms| end_ms - ms < 1_000.0 && (ms - EDGE_MS..end_ms).contains(&sent_ms))
     })
+}
+
+/// `lose-write` kills a master and promotes its replica in the same instant, so there is no outage. But the client
+/// keeps asking the old master until it has a new slot map.
+fn follows_instant_takeover(request_ms: Range<f64>, report: &Report) -> bool {
+    let entries = report.run.faults.iter().filter(|entry| entry.kind == Some(ActionKind::LoseWrite));
+    let takeovers = entries.flat_map(|entry| &entry.executions).filter(|it| it.obstacle.is_none());
+    let mut times_ms = takeovers.map(|takeover| ms(takeover.start_ns));
+    times_ms.any(|at_ms| at_ms <= request_ms.end && request_ms.start < at_ms + MAP_PAUSE_MS + EDGE_MS)
 }
 
 /// Whether the next answer to such a request for the key, other than this node's refusals, came from another node.
