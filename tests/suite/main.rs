@@ -62,6 +62,8 @@ mod compatibility_0_3;
 mod compatibility_0_6;
 #[path = "../compatibility/0.7/property.rs"]
 mod compatibility_0_7;
+#[path = "../compatibility/0.7/library/mod.rs"]
+mod compatibility_0_7_library;
 mod conformance;
 mod crash_walk;
 mod determinism;
