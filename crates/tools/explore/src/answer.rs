@@ -147,7 +147,11 @@ fn lost(tally: &Tally) -> AnswerRow {
     if tally.damage.lost_writes.runs() == 0 {
         writes.lines[0].insert_str(0, "writes were ");
     }
-    let line = format!("{} of the data set, {}", keys_in_words(tally.damage.lost_data()), in_runs(spread));
+    let mut line =
+        format!("{} of the data set, {}", keys_in_words(tally.damage.lost_data()), in_runs(spread));
+    if spread.runs() < tally.runs {
+        line += " that had one";
+    }
     let writes = if writes.style == Style::Good { Vec::new() } else { writes.lines };
     AnswerRow::new("lost", Style::Down, line).with(spread.in_words(&with_commas)).with(writes)
 }
@@ -218,6 +222,20 @@ mod tests {
             tally.runs += 1;
         }
         assert_eq!(failovers(&tally).lines, ["3, in 2 of 3 runs"]);
+    }
+
+    #[test]
+    fn lost_keys_say_why_they_have_fewer_runs() {
+        let mut tally = Tally::default();
+        let mut line_after = |seed, keys: Option<u64>| {
+            let lost_data = keys.map(|keys| KeyCount::new(keys, 0));
+            tally.damage.add(seed, Damage { lost_data, ..Damage::default() });
+            tally.runs += 1;
+            lost(&tally).lines.remove(0)
+        };
+        line_after(1, Some(3));
+        assert_eq!(line_after(2, Some(0)), "3 keys of the data set, in 1 of 2 runs");
+        assert_eq!(line_after(3, None), "3 keys of the data set, in 1 of 2 runs that had one");
     }
 
     #[test]
