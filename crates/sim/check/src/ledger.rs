@@ -120,7 +120,8 @@ const WRITES_PER_COMPARISON: usize = 256;
 /// The keys that were evicted, with the time of the last eviction in ns.
 pub type Evictions = BTreeMap<Arc<[u8]>, u64>;
 
-type Keys = IndexMap<Arc<str>, KeyWrites, KeyHash>;
+/// The entries are boxed, because the map copies them all whenever it grows.
+type Keys = IndexMap<Arc<str>, Box<KeyWrites>, KeyHash>;
 
 /// The acknowledged writes, and which of them were lost.
 #[derive(Clone, Debug, Default)]
@@ -311,7 +312,7 @@ impl WriteLedger {
     fn held(&mut self, key: &Arc<str>) -> &mut KeyWrites {
         let index = self.keys.get_index_of(key).unwrap_or_else(|| {
             self.by_slot.entry(key_slot(key.as_bytes())).or_default().push(self.keys.len());
-            self.keys.insert_full(Arc::clone(key), KeyWrites::default()).0
+            self.keys.insert_full(Arc::clone(key), Box::default()).0
         });
         &mut self.keys[index]
     }

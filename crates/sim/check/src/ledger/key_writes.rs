@@ -195,6 +195,10 @@ impl KeyWrites {
         if is_second_removal || self.compared.as_ref().is_some_and(|it| place < it.len) {
             self.forget_comparison();
         }
+        // Of many keys, most get only one or two writes, and a vector would begin with room for four.
+        if self.acks.len() < 2 {
+            self.acks.reserve_exact(1);
+        }
         self.acks.insert(place, ack);
     }
 

@@ -6,7 +6,6 @@ use rcsim_observe::WorldView;
 use rcsim_observe::impact::DataLoss;
 use rcsim_protocol::{Gather, key_slot};
 
-use super::key_writes::KeyWrites;
 use super::{Server, WriteLedger, open_towards, owner, places};
 
 /// The keys that are missing.
@@ -25,7 +24,7 @@ impl WriteLedger {
             str::from_utf8(key)
                 .ok()
                 .and_then(|key| self.keys.get(key))
-                .is_some_and(KeyWrites::may_have_changed)
+                .is_some_and(|held| held.may_have_changed())
         };
         let data = self.data_set.losses(&is_of_client, &self.history, world)?;
         let servers = Server::all(world);

@@ -65,7 +65,7 @@ fn losses(workload: Workload, seed: u64, skips: bool) -> Vec<(u64, u64)> {
         }
         if dice.below(6) == 0 {
             if !skips {
-                desk.ledger.keys.values_mut().for_each(KeyWrites::forget_comparison);
+                desk.ledger.keys.values_mut().for_each(|held| held.forget_comparison());
             }
             desk.ledger.look_at_all(&desk.world);
         }
