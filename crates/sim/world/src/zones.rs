@@ -25,6 +25,8 @@ pub(crate) struct Zones {
     /// The zone of each node, indexed by `Place`.
     zone_of_node: Vec<Option<Arc<str>>>,
     at_risk: LiteMap<Arc<str>, Risk>,
+    /// The number of events that the run had recorded at the last check.
+    checked_events: Option<u64>,
 }
 
 /// The share of one zone in the cluster.
@@ -45,7 +47,7 @@ impl Zones {
             return Zones::default();
         }
         let zone_of_node = zones.into_iter().map(|zone| zone.map(Arc::from)).collect();
-        let zones = Zones { zone_of_node, at_risk: LiteMap::new() };
+        let zones = Zones { zone_of_node, ..Zones::default() };
         zones.set_latency(cx.io);
         cx.schedule.after(Span::ZERO, WorldEvent::CheckZones);
         zones
@@ -54,6 +56,11 @@ impl Zones {
     /// Records an event for each zone whose risk has begun, changed or ended.
     pub(crate) fn check(&mut self, cx: &mut ClusterContext<'_>) {
         cx.schedule.after(CHECK_INTERVAL, WorldEvent::CheckZones);
+        // A check reads the whole table of every node, and no role or slot changes without an event.
+        let events = Some(cx.io.journal.coverage.total());
+        if std::mem::replace(&mut self.checked_events, events) == events {
+            return;
+        }
         let nodes = cx.hosts.as_read_only_list().running_nodes().map(|(_, node)| node);
         // The node that knows the newest owners of the slots. A cluster that is down has its own lines in the story.
         let Some(view) = nodes.filter(|node| node.state_ok()).max_by_key(|node| newest_claim(*node)) else {

@@ -9,13 +9,14 @@ use rcsim_protocol::Gather;
 #[derive(Clone, Debug)]
 pub(crate) struct Coverage {
     counts: [u64; EventKind::COUNT],
+    total: u64,
     /// Made on request, because the library lends such a map.
     by_name: OnceLock<BTreeMap<&'static str, u64>>,
 }
 
 impl Default for Coverage {
     fn default() -> Coverage {
-        Coverage { counts: [0; EventKind::COUNT], by_name: OnceLock::new() }
+        Coverage { counts: [0; EventKind::COUNT], total: 0, by_name: OnceLock::new() }
     }
 }
 
@@ -23,9 +24,15 @@ impl Coverage {
     #[inline]
     pub(super) fn count(&mut self, kind: EventKind) {
         self.counts[kind as usize] += 1;
+        self.total += 1;
         if self.by_name.get().is_some() {
             self.by_name = OnceLock::new();
         }
+    }
+
+    /// The number of events of all kinds.
+    pub(crate) fn total(&self) -> u64 {
+        self.total
     }
 
     pub(crate) fn has(&self, kind: EventKind) -> bool {
