@@ -3,13 +3,15 @@
 //! A node that is down gets only its file. Two nodes that do not know each other's current addresses get no links;
 //! they try to connect as real nodes do.
 
+use std::collections::BTreeMap;
+
 use rcsim_devices::Disk;
 use rcsim_engine::Nanos;
 use rcsim_node::{Context, Node, Recorded};
 use rcsim_observe::reason::ExitCause;
 use rcsim_observe::{Event, Place, WorldView};
 use rcsim_protocol::nodes_conf::{SavedConfig, parse};
-use rcsim_protocol::{NodeFlags, NodeId};
+use rcsim_protocol::{NodeFlags, NodeId, SlotSet};
 use rcsim_scenario::Span;
 
 use super::initial_replication_id;
@@ -32,12 +34,28 @@ impl RecordedNode {
     fn master_id(&self) -> Option<NodeId> {
         self.config.nodes.iter().find(|node| node.id == self.id)?.master
     }
+
+    /// Replaces each set of slots by that of an earlier file, if the two are equal. Otherwise the sets would need
+    /// 2 KiB for each pair of a node and a master.
+    fn share_slots(&mut self, slots_of: &mut BTreeMap<NodeId, SlotSet>) {
+        for line in &mut self.config.nodes {
+            match slots_of.get(&line.id) {
+                Some(earlier) if *earlier == line.slots => line.slots = earlier.clone(),
+                _ => _ = slots_of.insert(line.id, line.slots.clone()),
+            }
+        }
+    }
 }
 
 /// Starts and connects all nodes whose nodes.conf the scenario provides.
 pub(super) fn start_recorded_nodes(cx: &mut ClusterContext<'_>) {
-    let nodes: Vec<RecordedNode> =
-        cx.io.directory.places().filter_map(|it| install_nodes_conf(it, cx)).collect();
+    let mut nodes = Vec::new();
+    let mut slots_of = BTreeMap::new();
+    for place in cx.io.directory.places() {
+        let Some(mut node) = install_nodes_conf(place, cx) else { continue };
+        node.share_slots(&mut slots_of);
+        nodes.push(node);
+    }
     let running: Vec<&RecordedNode> = nodes.iter().filter(|node| node.down_for.is_none()).collect();
     for node in &running {
         let replication_id = initial_replication_id(node.master_id().unwrap_or(node.id), cx.io);

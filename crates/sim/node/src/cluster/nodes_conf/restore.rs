@@ -115,10 +115,10 @@ impl Cluster {
         let follows = self.view.flags(node).any(NodeFlags::SLAVE) && self.view.peer(node).master.is_some();
         let is_masters = follows && self.keeps(Rule::ReplicasLoadNoEpoch);
         self.view.peer_mut(node).config_epoch = if is_masters { Epoch::ZERO } else { line.config_epoch };
-        let mut free = SlotSet::empty();
-        let runs = self.slots.runs(&line.slots).into_iter().filter(|run| run.owner.is_none());
-        runs.for_each(|run| free.insert_range(run.first, run.last));
-        self.set_slot_owner(&free, Some(node));
+        let mut taken = SlotSet::empty();
+        let runs = self.slots.runs(&line.slots).into_iter().filter(|run| run.owner.is_some());
+        runs.for_each(|run| taken.insert_range(run.first, run.last));
+        self.set_slot_owner(&line.slots.without(&taken), Some(node));
         for (slot, target) in &line.migrating {
             let target = self.find_or_add_blank_node(*target, cx);
             self.slots.migrating.insert(*slot, target);
