@@ -92,17 +92,22 @@ build() {
   done
 }
 
-# Searches on x86-64, and gives the guest the reports and the saved findings.
+# search PROGRAM...: searches on x86-64, and gives the guest the report and the saved findings. Each runtime has its own
+# folder, as in the guest, because rcsim would number the findings of a second search.
+search() {
+  local folder=$work/x86-64/$1
+  mkdir -p "$folder"
+  cp tests/arm64/credit.* "$folder"
+  (
+    cd "$folder"
+    PATH=/usr/bin:$PATH "$rcsim" test -- "$@" >report || [ $? -eq 1 ]
+  )
+}
+
 expect() {
   rm -rf "$work/x86-64"
-  mkdir "$work/x86-64"
-  cp tests/arm64/credit.* "$work/x86-64"
-  (
-    cd "$work/x86-64"
-    PATH=/usr/bin:$PATH
-    "$rcsim" test -- python3 -S credit.py >python3.txt || [ $? -eq 1 ]
-    "$rcsim" test -- node credit.cjs >node.txt || [ $? -eq 1 ]
-  )
+  search python3 -S credit.py
+  search node credit.cjs
 }
 
 # The other end of tests/arm64/cc.sh.

@@ -59,14 +59,14 @@ search() {
   rcsim test --budget 1h -- "$@" >report || [ $? -eq 1 ]
   cat report
   grep -q 'credited twice' report
-  diff "/guest/x86-64/$1.txt" report
+  diff "/guest/x86-64/$1/report" report
 }
 
 # replay RUNTIME: the command that the search on x86-64 has printed, with the scenario that it has saved.
 replay() {
   local status=0
-  cd /guest/x86-64
-  sh -c "$(sed -n 's/^ *repeat: //p' "$1.txt" | head -n 1)" >/tmp/report 2>&1 || status=$?
+  cd "/guest/x86-64/$1"
+  sh -c "$(sed -n 's/^ *repeat: //p' report | head -n 1)" >/tmp/report 2>&1 || status=$?
   cat /tmp/report
   [ "$status" -eq 1 ]
   grep -q 'credited twice' /tmp/report
