@@ -132,8 +132,9 @@ def safeguards(setup: Setup) -> Iterator[Command]:
 
 
 def planted_bugs(setup: Setup) -> Iterator[Command]:
-    """The planted bugs that the default search finds."""
+    """The planted bugs that the default search finds, and that the invariants notice."""
     yield ["scripts/planted-bugs.py", setup.planted, *setup.seeds(600), *range(251, 281)]
+    yield ["scripts/planted-bugs.py", setup.planted, "--proofs", *range(151, 191)]
 
 
 def properties(setup: Setup) -> Iterator[Command]:
@@ -236,7 +237,7 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--seed", type=int, default=132_100_001, help="the first seed")
     parser.add_argument("--scale", type=float, default=1, help="multiplies the size of each sample")
     parser.add_argument("--scenario", type=Path, action="append", default=[], help="for `causes`; repeatable")
-    parser.add_argument("--planted", type=Path, help="for `planted-bugs`: an rcsim built with bugs-251-280.patch")
+    parser.add_argument("--planted", type=Path, help="for `planted-bugs`: an rcsim built with bugs.patch")
     parser.add_argument("--xtask", type=program, help="a built rcsim-xtask, instead of `cargo xtask`")
     parser.add_argument("--test", type=program, default=str(ROOT / "scripts/test.sh"), help="runs Rust tests")
     arguments = parser.parse_intermixed_args()
