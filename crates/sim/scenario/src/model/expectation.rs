@@ -84,8 +84,9 @@ variants! {
             /// With `true` every key must be, and with `false` at least one must not.
             bool = required("linearizable", "false")
         ),
-        /// At least this share of the requests must be served, as in the report's row `requests`. Those that hang, or
-        /// that wait behind a hanging one, count as not served.
+        /// At least this share of the requests must be served, as in the report's row `requests`. A request that
+        /// succeeds counts as served, however late. One that still hangs at the end does not, nor does one that waits
+        /// behind it.
         Availability {
             /// The least share.
             at_least: Ratio = required("availability", r#""95%""#),
