@@ -34,12 +34,16 @@ fn losses(workload: Workload, seed: u64, skips: bool) -> Vec<(u64, u64)> {
     let mut dice = Dice(seed << 32);
     let mut copy: Vec<u64> = Vec::new();
     let mut older = Vec::new();
+    let mut has_swapped = false;
     for step in 1..200 {
         let at_ns = step * SECOND;
         desk.world.now_ns = at_ns;
         let count = copy.last().map_or(1, |last| last + 1);
         let mut write = |kind, outcome| desk.acknowledge(at_ns, 0, kind, outcome);
-        match (dice.below(40), workload) {
+        // A lost write can only return if the copy comes back before the next write.
+        let action = if has_swapped && dice.below(2) == 0 { 1 } else { dice.below(40) };
+        has_swapped = action == 1;
+        match (action, workload) {
             (0, _) => older.clone_from(&copy),
             (1, _) => std::mem::swap(&mut copy, &mut older),
             (2..6, Workload::Set) if !copy.is_empty() => {
@@ -63,7 +67,7 @@ fn losses(workload: Workload, seed: u64, skips: bool) -> Vec<(u64, u64)> {
         if skips && step % 40 == 0 {
             desk.ledger.pack(at_ns);
         }
-        if dice.below(6) == 0 {
+        if dice.below(if has_swapped { 2 } else { 6 }) == 0 {
             if !skips {
                 desk.ledger.keys.values_mut().for_each(|held| held.forget_comparison());
             }
