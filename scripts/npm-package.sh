@@ -35,7 +35,7 @@ cd "$project"
 npm ci
 npm install --no-save "$packed"/rcsim-*.tgz
 
-npx tsc --allowJs --checkJs --strict --noEmit --skipLibCheck --types node --module nodenext --target es2022 \
+npx tsc --allowJs --checkJs --strict --noEmit --skipLibCheck --types node --module nodenext --target es2025 \
   adapters/*.mjs reporter.cjs esbuild.cjs
 npx tsc -p tests --noEmit false --outDir compiled
 # The tests of the guides wait out their faults in real time, so they run beside the others.

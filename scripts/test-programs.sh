@@ -16,8 +16,8 @@ cd "$place"
 python3 -m venv python
 install=(python/bin/pip install --quiet --disable-pip-version-check)
 "${install[@]}" redis==8.2.1 'pytest==9.*' 'pytest-timeout==2.*'
-npm install --no-audit --no-fund --loglevel error --prefix . ioredis@6.2.0 bullmq@6.9.0 jest@30 mocha@12 \
-  tsx@4 vitest@3
+npm install --no-audit --no-fund --loglevel error --prefix . ioredis@6.2.0 bullmq@6.9.14 jest@30 mocha@12 \
+  tsx@4 vitest@5
 patch --quiet --output confirmed-jobs.mjs jobs.mjs confirm.patch
 
 # expect STATUS TEXT SCENARIO PROGRAM...

@@ -27,7 +27,7 @@ export class Connection {
 
   private constructor(socket: Socket) {
     this.#socket = socket.setNoDelay(true);
-    socket.on("data", (bytes) => {
+    socket.on("data", (bytes: Buffer) => {
       this.#read(bytes);
     });
     socket.on("error", (error) => {

@@ -19,8 +19,7 @@ export function setupCluster(options?: ClusterOptions): Cluster {
     },
     afterAll: after,
     explain: async (context, story) => {
-      // Only known since node 20.12.
-      if ((context as { passed?: boolean }).passed === false) {
+      if (!context.passed) {
         for (const line of (await story()).split("\n").filter(Boolean)) {
           context.diagnostic(line);
         }
