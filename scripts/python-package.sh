@@ -5,7 +5,6 @@
 #   scripts/python-package.sh -k time   the words go to pytest
 #
 # RCSIM_PROFILE names the Cargo profile (default: dist).
-# SDIST_RUST names a folder with another cargo and rustc, which then build the wheel.
 # RCSIM_BINARY names a binary to pack instead of building one.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -65,8 +64,7 @@ tar -xzf "$root"/target/wheels/rcsim-*.tar.gz
     pack_with_binary
   else
     find . -name '*.rs' -exec touch {} +
-    PATH="${SDIST_RUST:+$SDIST_RUST:}$PATH" CARGO_TARGET_DIR="$root/target/sdist" \
-      maturin build --quiet --profile "$profile" --out "$root/target/wheels"
+    CARGO_TARGET_DIR="$root/target/sdist" maturin build --quiet --profile "$profile" --out "$root/target/wheels"
   fi
 )
 # The tests must find the binary in the package.

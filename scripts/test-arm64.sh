@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Tests programs and server binaries on Linux arm64, in qemu guests without a network device. It needs Debian 12 on
-# x86-64 with micromamba, Python and Node.js. It installs a C cross compiler, and unpacks all else in its own folder.
+# x86-64 with rustup, Python and Node.js. It installs a C cross compiler, and unpacks all else in its own folder.
 #
 #   scripts/test-arm64.sh                      everything
 #   scripts/test-arm64.sh build                one step: install, build, expect, or boot
@@ -63,8 +63,7 @@ install() {
     "${as_root[@]}" apt-get update
     "${as_root[@]}" apt-get install -y --no-remove --no-install-recommends gcc-aarch64-linux-gnu libc6-dev-arm64-cross cpio
   fi
-  [ -x "$place/rust/bin/cargo" ] ||
-    micromamba create -y -q -p "$place/rust" -c conda-forge rust=1.94.0 rust-std-aarch64-unknown-linux-gnu=1.94.0
+  rustup target add aarch64-unknown-linux-gnu
   unpack qemu trixie amd64 qemu-system-arm
   unpack debian bookworm arm64 bash busybox coreutils dash gcc libc6-dev nodejs python3 redis-server util-linux
   kernel 4k trixie linux-image-cloud-arm64
@@ -76,9 +75,8 @@ install() {
 # cross NAME ARGUMENTS...: gives the guest the executable that this cargo command builds.
 cross() {
   local file
-  file=$(RUSTC=$place/rust/bin/rustc CARGO_TARGET_AARCH64_UNKNOWN_LINUX_GNU_LINKER=aarch64-linux-gnu-gcc \
-    CARGO_TARGET_X86_64_UNKNOWN_LINUX_GNU_LINKER=cc \
-    "$place/rust/bin/cargo" "${@:2}" --quiet --locked --target aarch64-unknown-linux-gnu --target-dir "$place/target" \
+  file=$(CARGO_TARGET_AARCH64_UNKNOWN_LINUX_GNU_LINKER=aarch64-linux-gnu-gcc \
+    cargo "${@:2}" --quiet --locked --target aarch64-unknown-linux-gnu --target-dir "$place/target" \
     --message-format json-render-diagnostics | sed -n 's/.*"executable":"\([^"]*\)".*/\1/p')
   aarch64-linux-gnu-strip -o "$work/bin/$1" "$file"
 }

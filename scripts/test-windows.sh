@@ -5,15 +5,13 @@
 #   scripts/test-windows.sh             all steps
 #   scripts/test-windows.sh STEP...     some of: tools build other_targets command_line packages tokio fingerprints
 #
-# Needs Debian on x86-64, micromamba, Python and npm. It installs Wine and MinGW with apt, and all else in
-# target/windows. RCSIM_CROSS_RUST names a conda environment that has the packages of `rust_packages` already.
+# Needs Debian on x86-64, rustup, micromamba, Python and npm. It installs Wine and MinGW with apt, Rust's targets with
+# rustup, and all else in target/windows.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
 root=$PWD
 work=$root/target/windows
-rust=${RCSIM_CROSS_RUST:-$work/rust}
-rust_packages=(rust{,-src,-std-aarch64-apple-darwin,-std-x86_64-pc-windows-msvc}'=1.96')
 target=x86_64-pc-windows-gnu
 built=$work/$target/release
 prng=$work/wine/drive_c/windows/system32/bcryptprimitives.dll
@@ -32,8 +30,8 @@ tools() {
     "${as_root[@]}" apt-get update
     "${as_root[@]}" apt-get install -y --no-install-recommends gcc-mingw-w64-x86-64-win32 wine wine64
   fi
-  conda_environment "$rust" "${rust_packages[@]}"
-  conda_environment "$work/runtimes" --platform win-64 python=3.11 nodejs=20
+  rustup target add $target aarch64-apple-darwin x86_64-pc-windows-msvc
+  conda_environment "$work/runtimes" --platform win-64 python=3.11 nodejs=22
   conda_environment "$work/powershell" --platform win-64 powershell=7.5
   [ -d "$WINEPREFIX" ] || WINEDLLOVERRIDES='mscoree,mshtml=' wine winecfg -v win10
   # Wine 8 lacks this library, which Rust's standard library imports.
@@ -53,19 +51,9 @@ on_windows() {
   wine python "$root/tests/windows/console.py" "$@" </dev/null 2>&1 | cat
 }
 
-with_cross_rust() {
-  PATH=$rust/bin:$PATH RUSTC_BOOTSTRAP=1 CARGO_TARGET_DIR=$work "$@"
-}
-
-# conda-forge has no standard library for MinGW, so it is built too. Unoptimised, the fingerprints are too slow.
+# Unoptimised, the fingerprints are too slow.
 build() {
-  local rustlib=$rust/lib/rustlib object
-  mkdir -p "$rustlib/$target/lib"
-  for object in rsbegin rsend; do
-    with_cross_rust rustc --target $target --emit=obj -o "$rustlib/$target/lib/$object.o" \
-      "$rustlib/src/rust/library/rtstartup/$object.rs"
-  done
-  with_cross_rust cargo build --locked --target $target -Zbuild-std=std,panic_unwind \
+  cargo build --locked --target-dir "$work" --target $target \
     --release -p rcsim-cli -p rcsim-tokio --bin rcsim --test suite \
     --message-format json-render-diagnostics >"$work/build.json"
 }
@@ -83,7 +71,7 @@ other_targets() {
     sed -n 's/^windows-sys = /[dependencies.windows-sys]\nversion = /p' Cargo.toml
     grep '^features = ."Win32' crates/tokio/Cargo.toml
   } >"$crate/Cargo.toml"
-  with_cross_rust cargo clippy --quiet --manifest-path "$crate/Cargo.toml" \
+  cargo clippy --quiet --target-dir "$work" --manifest-path "$crate/Cargo.toml" \
     --target aarch64-apple-darwin --target x86_64-pc-windows-msvc -- -D warnings
 }
 

@@ -8,7 +8,7 @@ permissions:
   contents: read
 concurrency: site
 env:
-  RUSTUP_TOOLCHAIN: '1.95'
+  RUSTUP_TOOLCHAIN: '1.100'
 
 jobs:
   build:

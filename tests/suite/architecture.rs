@@ -41,6 +41,7 @@ const HOUSE: &[Arrows] = &[
         &["protocol", "observe", "formats"],
         &[
             "corosensei",
+            "hex",
             "indexmap",
             "itoa",
             "libm",
@@ -61,8 +62,8 @@ const HOUSE: &[Arrows] = &[
     arrows(
         "processes",
         &["process-api", "preload"],
-        &["elf", "libc", "rand", "rand_chacha", "rustix", "serde_json", "sha2", "syscalls", "which",
-          "windows-sys", "xxhash-rust"],
+        &["digest-io", "elf", "hex", "libc", "rand", "rand_chacha", "rustix", "serde_json", "sha2", "syscalls",
+          "which", "windows-sys", "xxhash-rust"],
     ),
     arrows("inspect", &["protocol", "observe", "formats", "process-api"], &["litemap"]),
     arrows("client", &["protocol", "observe"], &["indexmap", "itoa", "litemap", "thiserror"]),
@@ -74,7 +75,7 @@ const HOUSE: &[Arrows] = &[
     arrows(
         "import",
         &["shell", "protocol", "scenario"],
-        &["granit-parser", "litemap", "serde_json", "sha2", "shell-words"],
+        &["granit-parser", "hex", "litemap", "serde_json", "sha2", "shell-words"],
     ),
     arrows(
         "world",
@@ -123,7 +124,7 @@ const HOUSE: &[Arrows] = &[
     arrows(
         "gateway",
         &["protocol", "observe", "scenario", "report", "explain", "runner", "rcsim"],
-        &["mio", "serde_json", "socket2", "thiserror"],
+        &["hex", "mio", "serde_json", "socket2", "thiserror"],
     ),
     arrows(
         "client-suite",

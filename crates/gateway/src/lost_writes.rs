@@ -126,7 +126,7 @@ impl LostWrite {
     pub(crate) fn to_json(&self) -> Value {
         json!({
             "key": String::from_utf8_lossy(&self.key),
-            "key_hex": self.key.iter().map(|byte| format!("{byte:02x}")).collect::<String>(),
+            "key_hex": hex::encode(&self.key),
             "database": self.database,
             "command": self.command,
             "node": self.node,

@@ -228,10 +228,12 @@ fn binary() -> Result<PathBuf, String> {
     std::env::current_exe().map_err(|error| format!("the path of the test binary is unknown: {error}"))
 }
 
-/// `target/rcsim`, found from the path of the test binary in `target/…/deps`.
+/// `target/rcsim`, found from the path of the binary. Cargo puts a test in `target/PROFILE/build/PACKAGE/HASH/out`, and
+/// an example in `target/PROFILE/examples`.
 fn folder(binary: &Path) -> PathBuf {
-    let profile = binary.ancestors().find(|path| path.ends_with("deps") || path.ends_with("examples"));
-    let target = profile.and_then(Path::parent).and_then(Path::parent);
+    let above = |steps, name| binary.ancestors().nth(steps).filter(|path| path.ends_with(name));
+    let in_profile = above(4, "build").or_else(|| above(1, "examples"));
+    let target = in_profile.and_then(Path::parent).and_then(Path::parent);
     target.map_or_else(std::env::temp_dir, Path::to_path_buf).join("rcsim")
 }
 

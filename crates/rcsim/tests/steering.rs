@@ -396,11 +396,9 @@ fn a_panic_saves_the_scenario() {
             panic!("as a failed assertion does");
         })
         .map(|test| test.join().expect_err("it panics"))
-        .map(|_| {
-            std::env::current_exe().expect("this is a test").ancestors().nth(3).expect("target").to_owned()
-        })
+        .map(|_| std::path::Path::new(env!("CARGO_TARGET_TMPDIR")))
         .expect("there are threads")
-        .join("rcsim/a-test-that-panics.json");
+        .with_file_name("rcsim/a-test-that-panics.json");
     let text = std::fs::read_to_string(&file).unwrap_or_else(|error| panic!("{}: {error}", file.display()));
     assert!(text.contains("\"crash\": \"n2\""), "{text}");
     std::fs::remove_file(file).expect("it can be removed");

@@ -248,7 +248,7 @@ fn pairs(reply: &Reply) -> Option<Vec<(&Reply, &Reply)>> {
             items.iter().map(pair).collect()
         }
         Reply::Array(items) if items.len().is_multiple_of(2) => {
-            Some(items.chunks_exact(2).map(|pair| (&pair[0], &pair[1])).collect())
+            Some(items.as_chunks().0.iter().map(|[name, value]| (name, value)).collect())
         }
         _ => None,
     }

@@ -18,7 +18,7 @@ const ENTRY: usize = size_of::<u32>();
 const SHORT: usize = 128;
 
 /// The words of a command, wherever they are; of a short one, on the stack.
-pub(crate) type BorrowedWords<'a> = SmallVec<[&'a [u8]; 8]>;
+pub(crate) type BorrowedWords<'a> = SmallVec<&'a [u8], 8>;
 
 /// A command as a client or a replication stream sends it. Cheap to clone: the bytes are shared.
 ///
@@ -148,8 +148,8 @@ impl Command {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct CommandBuilder {
     /// Where each word begins among the bytes.
-    begins: SmallVec<[usize; 8]>,
-    bytes: SmallVec<[u8; 96]>,
+    begins: SmallVec<usize, 8>,
+    bytes: SmallVec<u8, 96>,
 }
 
 impl CommandBuilder {
@@ -166,7 +166,7 @@ impl CommandBuilder {
     /// A whole word.
     pub(crate) fn push_word(&mut self, word: &[u8]) {
         self.begin_word();
-        self.bytes.extend_from_slice(word);
+        self.bytes.extend_from_slice_copy(word);
     }
 
     /// How many bytes it holds.

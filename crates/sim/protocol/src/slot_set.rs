@@ -251,8 +251,8 @@ impl SlotSet {
     /// Encodes the set for a header: slot s is bit s % 8 of byte s / 8 (rule WR-2).
     pub fn to_wire(&self) -> [u8; WIRE_LEN] {
         let mut bytes = [0; WIRE_LEN];
-        for (chunk, word) in bytes.chunks_exact_mut(8).zip(self.0.words) {
-            chunk.copy_from_slice(&word.to_le_bytes());
+        for (chunk, word) in bytes.as_chunks_mut().0.iter_mut().zip(self.0.words) {
+            *chunk = word.to_le_bytes();
         }
         bytes
     }

@@ -151,7 +151,13 @@ fn likely_cause(text: &str) -> Option<String> {
 
 /// Whether an event belongs to the stream instead of a value.
 fn is_frame(event: &Event<'_>) -> bool {
-    matches!(event, Event::StreamStart | Event::StreamEnd | Event::DocumentStart(..) | Event::DocumentEnd)
+    matches!(
+        event,
+        Event::StreamStart { .. }
+            | Event::StreamEnd { .. }
+            | Event::DocumentStart { .. }
+            | Event::DocumentEnd { .. }
+    )
 }
 
 /// An error that was already reported.
@@ -258,19 +264,23 @@ impl<'t, 'd> YamlParser<'t, 'd> {
         self.check_depth(1, place)?;
         self.depth += 1;
         let (data, anchor, tag) = match event {
-            Event::Scalar(text, style, anchor, tag) => {
+            Event::Scalar { value: text, style, anchor_id, tag, .. } => {
                 let is_text = tag.as_ref().is_some_and(|tag| tag.is_yaml_core_schema_tag("str"));
                 (
                     if is_text { TreeData::Text(text.into_owned()) } else { self.scalar(&text, style) },
-                    anchor,
+                    anchor_id,
                     tag,
                 )
             }
-            Event::SequenceStart(_, anchor, tag) => (TreeData::List(self.elements(pointer)?), anchor, tag),
-            Event::MappingStart(_, anchor, tag) => (TreeData::Object(self.fields(pointer)?), anchor, tag),
-            Event::Alias(anchor) => {
+            Event::SequenceStart { anchor_id, tag, .. } => {
+                (TreeData::List(self.elements(pointer)?), anchor_id, tag)
+            }
+            Event::MappingStart { anchor_id, tag, .. } => {
+                (TreeData::Object(self.fields(pointer)?), anchor_id, tag)
+            }
+            Event::Alias { anchor_id, .. } => {
                 self.depth -= 1;
-                return Ok(TreeNode { pointer: pointer.to_owned(), ..self.alias(anchor, place)? });
+                return Ok(TreeNode { pointer: pointer.to_owned(), ..self.alias(anchor_id, place)? });
             }
             _ => return Err(self.refuse(place, "this kind of value is not allowed here".to_owned())),
         };
@@ -312,7 +322,7 @@ impl<'t, 'd> YamlParser<'t, 'd> {
     fn scalar(&self, text: &str, style: ScalarStyle) -> TreeData {
         let number = || if self.is_compose { number::as_docker_prints(text) } else { number::decimal(text) };
         match text {
-            _ if style != ScalarStyle::Plain => TreeData::Text(text.to_owned()),
+            _ if !matches!(style, ScalarStyle::Plain { .. }) => TreeData::Text(text.to_owned()),
             "" | "~" | "null" | "Null" | "NULL" => TreeData::Null,
             "true" | "True" | "TRUE" => TreeData::Flag(true),
             "false" | "False" | "FALSE" => TreeData::Flag(false),
@@ -323,9 +333,9 @@ impl<'t, 'd> YamlParser<'t, 'd> {
     /// The text of a key.
     fn key(&mut self, event: Event<'t>, place: TextRange) -> Result<String, ReportedError> {
         let data = match event {
-            Event::Scalar(key, style, ..) if self.is_compose => self.scalar(&key, style),
-            Event::Scalar(key, ..) => TreeData::Text(key.into_owned()),
-            Event::Alias(anchor) => self.alias(anchor, place)?.data,
+            Event::Scalar { value: key, style, .. } if self.is_compose => self.scalar(&key, style),
+            Event::Scalar { value: key, .. } => TreeData::Text(key.into_owned()),
+            Event::Alias { anchor_id, .. } => self.alias(anchor_id, place)?.data,
             _ => TreeData::Null,
         };
         match data {
@@ -337,7 +347,7 @@ impl<'t, 'd> YamlParser<'t, 'd> {
     fn elements(&mut self, pointer: &str) -> Result<Vec<TreeNode>, ReportedError> {
         let mut elements = Vec::new();
         while let Some((event, span)) = self.next()? {
-            if matches!(event, Event::SequenceEnd) {
+            if matches!(event, Event::SequenceEnd { .. }) {
                 break;
             }
             elements.push(self.node(event, span, &format!("{pointer}/{}", elements.len()))?);
@@ -349,10 +359,11 @@ impl<'t, 'd> YamlParser<'t, 'd> {
         let mut fields: Vec<Field> = Vec::new();
         let mut merged: Vec<Field> = Vec::new();
         let mut places: BTreeMap<String, TextRange> = BTreeMap::new();
-        while let Some((event, span)) = self.next()?.filter(|(event, _)| !matches!(event, Event::MappingEnd))
+        while let Some((event, span)) =
+            self.next()?.filter(|(event, _)| !matches!(event, Event::MappingEnd { .. }))
         {
             let key_place = self.place(span);
-            let is_plain = matches!(event, Event::Scalar(_, ScalarStyle::Plain, ..));
+            let is_plain = matches!(event, Event::Scalar { style: ScalarStyle::Plain { .. }, .. });
             let key = self.key(event, key_place)?;
             let Some((event, span)) = self.next()? else { break };
             let value = self.node(event, span, &format!("{pointer}/{}", escape(&key)))?;

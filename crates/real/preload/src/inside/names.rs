@@ -1,6 +1,6 @@
 //! Replaces `getaddrinfo` and `gethostbyname`, which would read files of the machine and ask its name servers.
 
-use core::ffi::{CStr, c_char};
+use core::ffi::{CStr, c_char, c_void};
 use core::mem::MaybeUninit;
 use core::net::Ipv4Addr;
 use core::ptr::null_mut;
@@ -41,7 +41,7 @@ pub unsafe extern "C" fn getaddrinfo(
     const IPPROTO_TCP: i32 = 6;
     const EAI_MEMORY: i32 = -10;
     unsafe extern "C" {
-        safe fn malloc(size: usize) -> *mut AddressInfo;
+        fn malloc(size: usize) -> *mut c_void;
     }
     let mut storage = [0_u16; 14];
     // SAFETY: `hints` is null or begins with the flags and the family, the strings are null or valid, and `storage` has
@@ -55,7 +55,7 @@ pub unsafe extern "C" fn getaddrinfo(
         if length < 0 {
             return length as i32;
         }
-        let info = malloc(size_of::<AddressInfo>());
+        let info = malloc(size_of::<AddressInfo>()).cast::<AddressInfo>();
         if info.is_null() {
             return EAI_MEMORY;
         }

@@ -55,7 +55,9 @@ fn run(executable: &str, mut job: &[u8]) -> io::Result<Vec<Vec<u8>>> {
     let [option, directory, request, refusal, answers @ ..] = &parts[..] else {
         return Err(io::ErrorKind::InvalidInput.into());
     };
-    let answers = BTreeMap::from_iter(answers.chunks_exact(2).map(|pair| (&pair[0][..], &pair[1][..])));
+    let answers = BTreeMap::from_iter(
+        answers.as_chunks().0.iter().map(|[question, answer]| (&question[..], &answer[..])),
+    );
     // The directory may exist only inside the simulation, and then no real file is relative to it.
     let directory = std::path::Path::new(OsStr::from_bytes(directory));
     let mut child = Command::new(executable)

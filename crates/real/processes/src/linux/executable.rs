@@ -7,6 +7,7 @@ use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::Path;
 use std::time::Duration;
 
+use digest_io::IoWrapper;
 use elf::endian::AnyEndian;
 use elf::file::Class;
 use elf::{ElfStream, abi};
@@ -116,10 +117,10 @@ pub(super) fn function_at(symbols: &[(Span, String)], offset: i64) -> Option<&st
 }
 
 fn hash(mut file: &File) -> io::Result<String> {
-    let mut hasher = Sha256::new();
+    let mut hasher = IoWrapper(Sha256::new());
     file.rewind()?;
     io::copy(&mut BufReader::with_capacity(1 << 16, file), &mut hasher)?;
-    Ok(format!("{:x}", hasher.finalize()))
+    Ok(hex::encode(hasher.0.finalize()))
 }
 
 fn check_mode(path: &Path) -> Result<(), String> {

@@ -178,7 +178,6 @@ fn last_full_sync_ns(place: Place, scene: Scene<'_>) -> u64 {
 #[cfg(test)]
 mod tests {
 
-    use super::*;
     use crate::ledger::tests::{KEY, LedgerBench};
     use crate::testing::*;
 

@@ -178,7 +178,7 @@ impl ReplyDecoder {
 
     /// Decodes a simple value, or the header of a list.
     fn begun(&mut self) -> Result<Option<Begun>, ReplyError> {
-        let end = self.incoming.find([b'\r', b'\r']);
+        let end = self.incoming.find(*b"\r\r");
         let rest = self.incoming.rest();
         let Some(&kind) = rest.first() else { return Ok(None) };
         // A line end may never follow stray bytes, so they are refused at once, as real clients do.

@@ -179,7 +179,7 @@ fn dv_76_later_versions_have_more_directives_and_other_defaults() {
             let (name, value) = line.split_once('=').unwrap_or((line.trim_start_matches("# "), ""));
             let directive = Settings::directive(name).expect("it is in the table");
             assert_eq!(directive.is_in(version), !line.starts_with('#'), "{version}: {name}");
-            let value = Some(value).filter(|_| directive.is_in(version));
+            let value = directive.is_in(version).then_some(value);
             let ours = settings.get(name).filter(|_| directive.is_in(version));
             assert_eq!(ours.as_deref(), value, "{version}: {name}");
         }

@@ -41,7 +41,7 @@ fn check_restart(fails_over: bool) -> rcsim_tokio::Result {
     Test::new(Simulation::builder().setting("save", "")).cases(5).check(|sim| {
         sim.background_host("shop", async || {
             let mut redis = rcsim_tokio::redis::cluster().await?;
-            for order in 0_u64.. {
+            for order in 0..u64::MAX {
                 _ = cmd("SET").arg(order).arg("paid").exec_async(&mut redis).await;
                 sleep(Duration::from_millis(100)).await;
             }

@@ -54,9 +54,9 @@ fn what_is_not_needed_goes() {
 #[test]
 fn entries_that_follow_others_stay_when_those_go() {
     let mut scenario = large();
-    for number in 1..20 {
-        scenario.timeline[number].when = When::Following {
-            since: vec![Predecessor::start_of(format!("boom-{}", number - 1))],
+    for (previous, entry) in scenario.timeline[1..20].iter_mut().enumerate() {
+        entry.when = When::Following {
+            since: vec![Predecessor::start_of(format!("boom-{previous}"))],
             awaits: Awaited::Nothing,
             within: None,
             after: Span::from_secs(1),

@@ -74,7 +74,7 @@ pub(crate) fn replace(
 }
 
 fn hash(password: &str) -> String {
-    Sha256::digest(password).iter().map(|byte| format!("{byte:02x}")).collect()
+    hex::encode(Sha256::digest(password))
 }
 
 /// The parts of a scenario that hold text of the user.

@@ -253,7 +253,7 @@ impl Kernel {
     pub(super) fn poll(&mut self, address: u64, entries: &[u8], timeout_ns: Option<u64>) -> CallResult {
         let mut entries = entries.to_vec();
         let mut count = 0;
-        for entry in entries.chunks_exact_mut(size_of::<libc::pollfd>()) {
+        for entry in entries.as_chunks_mut::<{ size_of::<libc::pollfd>() }>().0 {
             let descriptor = i32::from_ne_bytes(field(entry, 0));
             let wanted = i16::from_ne_bytes(field(entry, 4));
             let events = match self.handle(descriptor) {

@@ -4,7 +4,6 @@ use rcsim_observe::CrashReport;
 use rcsim_observe::reason::PromotionCause;
 use rcsim_protocol::{Series, Version};
 
-use super::*;
 use crate::testing::*;
 
 const ENDLESS_LOOP: &str = "it computed without blocking";

@@ -1,6 +1,5 @@
 //! Tests the detectors of failure detection from both sides.
 
-use super::*;
 use crate::testing::*;
 
 type History = fn(&mut CheckBench);

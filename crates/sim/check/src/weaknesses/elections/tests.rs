@@ -318,8 +318,8 @@ fn ep_6_a_reset_replica_explains_a_collision_that_the_smaller_id_cannot_see() {
             bench.crash(place);
             bench.restart(place);
         }
-        for sharer in 0..2 {
-            bench.world.places[sharer].node.set_config_epoch(Epoch(shared));
+        for sharer in &mut bench.world.places[..2] {
+            sharer.node.set_config_epoch(Epoch(shared));
         }
         bench.world.places[1 - place as usize].node.set_epoch(node(place), Epoch(listed));
         bench.event(place, promoted(cause, 2, epoch));

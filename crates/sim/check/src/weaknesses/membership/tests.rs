@@ -1,6 +1,5 @@
 //! Tests the detectors of membership from both sides.
 
-use super::*;
 use crate::testing::*;
 
 type History = fn(&mut CheckBench);

@@ -106,7 +106,6 @@ fn ends<'a>(violation: &Violation, scene: Scene<'a>) -> Option<(Lag, &'a dyn Nod
 #[cfg(test)]
 mod tests {
 
-    use super::*;
     use crate::testing::*;
 
     /// The explanation for the first replica, whose link stays down after these events.

@@ -54,7 +54,6 @@ fn earliest_sending_ns(error: &Record, master: Place, scene: Scene<'_>) -> Optio
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use crate::testing::*;
 
     #[test]

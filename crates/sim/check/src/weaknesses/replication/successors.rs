@@ -107,7 +107,6 @@ fn since_last_sync(succession: Succession, scene: Scene<'_>) -> impl Iterator<It
 #[cfg(test)]
 mod tests {
 
-    use super::*;
     use crate::testing::*;
 
     const REPOINTED: Event = Event::ReplicationDown { why: ReplicationDown::Repointed };

@@ -4,7 +4,6 @@
 //! length. Rules: CL-27, CM-37.
 
 use rcsim_protocol::{Change, Version};
-use std::fmt::Write as _;
 
 use sha1_smol::Sha1;
 
@@ -15,7 +14,7 @@ type Digest = [u8; 20];
 
 /// The digest of a value as 40 hex digits; all zeros for a missing key.
 pub(crate) fn digest(entry: Option<&KeyEntry>, version: Version) -> String {
-    hex(&entry.map_or([0; 20], |entry| digest_of(entry, [0; 20], version)))
+    hex::encode(entry.map_or([0; 20], |entry| digest_of(entry, [0; 20], version)))
 }
 
 /// The digest of the whole data set, independent of key order; all zeros if it is empty.
@@ -29,14 +28,7 @@ pub(crate) fn digest_of_all(keyspace: &Keyspace, version: Version) -> String {
             xor_hash_into(&mut all, &digest_of(entry, name, version));
         }
     }
-    hex(&all)
-}
-
-fn hex(digest: &Digest) -> String {
-    digest.iter().fold(String::new(), |mut text, byte| {
-        write!(text, "{byte:02x}").expect("memory takes everything");
-        text
-    })
+    hex::encode(all)
 }
 
 /// Mixes a value, and whether it has a TTL, into `digest`.

@@ -180,5 +180,5 @@ fn parse_password_hash(hash: &[u8]) -> Result<String, RuleError> {
 
 /// The SHA-256 of a password, in 64 hexadecimal digits.
 fn sha256(password: &[u8]) -> String {
-    format!("{:x}", Sha256::digest(password))
+    hex::encode(Sha256::digest(password))
 }

@@ -326,8 +326,8 @@ impl Kernel {
             if [8, 12].map(|offset| i32::from_ne_bytes(field(control, offset))) != [SOL_SOCKET, SCM_RIGHTS] {
                 return Err(Stop::unsimulated("sendmsg (with control data other than descriptors)"));
             }
-            for descriptor in data.chunks_exact(size_of::<i32>()) {
-                files.push(self.handle(i32::from_ne_bytes(field(descriptor, 0)))?);
+            for descriptor in data.as_chunks().0 {
+                files.push(self.handle(i32::from_ne_bytes(*descriptor))?);
             }
             control = control.get(length.next_multiple_of(8)..).unwrap_or_default();
         }

@@ -168,7 +168,7 @@ fn quoted_text(text: &[u8]) -> Result<(Piece, usize), Flaw> {
             [] => return Err(("unexpected end of string", at)),
             [b'"', ..] => return Ok((Piece::Text(content), at + 1)),
             rest @ [b'\\', b'u', ..] => {
-                let units = rest.chunks_exact(6).map_while(utf16_unit);
+                let units = rest.as_chunks().0.iter().map_while(utf16_unit);
                 let letter = char::decode_utf16(units).next().and_then(Result::ok);
                 let letter = letter.ok_or(("invalid unicode escape code", at))?;
                 content.extend(letter.encode_utf8(&mut [0; 4]).bytes());
@@ -188,7 +188,7 @@ fn quoted_text(text: &[u8]) -> Result<(Piece, usize), Flaw> {
 }
 
 /// Decodes `\uXXXX`.
-fn utf16_unit(escape: &[u8]) -> Option<u16> {
+fn utf16_unit(escape: &[u8; 6]) -> Option<u16> {
     let mut digits = escape.strip_prefix(b"\\u")?.iter();
     digits.try_fold(0, |unit, digit| Some(unit << 4 | char::from(*digit).to_digit(16)? as u16))
 }
