@@ -5,7 +5,7 @@ import { setupCluster } from "rcsim/node-test";
 import { clusterTest } from "rcsim/vitest";
 
 export async function use(): Promise<ClusterEvent[]> {
-  await using cluster: Cluster = await startCluster({ masters: 5, settings: { "cluster-node-timeout": "2s" } });
+  await using cluster = await startCluster({ masters: 5, settings: { "cluster-node-timeout": "2s" } });
   await cluster.crash({ masterOf: "order" }, "n4");
   await cluster.pause(await cluster.node("n2"), { for: "5s" });
   // @ts-expect-error a restart has no end of its own
@@ -13,10 +13,10 @@ export async function use(): Promise<ClusterEvent[]> {
   // @ts-expect-error the keys are in camelCase
   await cluster.crash({ master_of: "order" });
   await cluster.until("promoted", { within: 10_000 });
-  return await cluster.events();
+  return await (cluster satisfies Cluster).events();
 }
 
-export const urls: string[] = setupCluster({ scenario: { name: "mine" } }).urls;
+export const urls = setupCluster({ scenario: { name: "mine" } }).urls satisfies string[];
 export const isRefusal = (error: unknown): boolean => error instanceof OrderError;
 
 clusterTest({ seed: 7 })("types", async ({ cluster }) => {
