@@ -361,7 +361,15 @@ impl SweepReport<'_> {
 }
 
 fn example_text(group: &FindingGroup) -> String {
-    group.example.lines().next().unwrap_or_default().chars().take(EXAMPLE).collect()
+    shortened(group.example.lines().next().unwrap_or_default(), EXAMPLE)
+}
+
+/// The whole words among the first `most` characters of a line, with a mark if more follows. Half of a number would read
+/// as another number.
+pub(crate) fn shortened(line: &str, most: usize) -> String {
+    let Some((end, _)) = line.char_indices().nth(most) else { return line.to_owned() };
+    let end = line[..end].rfind(' ').unwrap_or(end);
+    format!("{} …", &line[..end])
 }
 
 fn often(runs: Runs) -> String {
@@ -402,6 +410,13 @@ mod tests {
             causes: &[],
         };
         human(&description, &swept, &about, level, &Plain)
+    }
+
+    #[test]
+    fn a_long_finding_ends_after_a_whole_word_and_shows_that_it_was_cut() {
+        assert_eq!(shortened("n1 lost 1234 writes", 10), "n1 lost …");
+        assert_eq!(shortened("n1 lost 1234", 12), "n1 lost 1234");
+        assert_eq!(shortened("äöüäöü", 3), "äöü …");
     }
 
     #[test]

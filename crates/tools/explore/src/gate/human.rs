@@ -440,7 +440,7 @@ fn shrinking(shrunk: &Reproducer) -> Vec<String> {
 }
 
 fn first_line(text: &str) -> Option<String> {
-    text.lines().next().map(|line| line.chars().take(EXAMPLE).collect())
+    text.lines().next().map(|line| crate::human::shortened(line, EXAMPLE))
 }
 
 fn indented(width: usize, line: &str) -> String {
