@@ -2,7 +2,7 @@
 
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Redis } from "ioredis";
 import { situations } from "rcsim/fast-check";
 import { setupCluster } from "rcsim/node-test";
