@@ -60,15 +60,19 @@ test("a lock outlives a failover, a slot move and a rollout", async (t) => {
 test("drawn faults shrink to the one that causes a failover", async (t) => {
   const still = await startCluster({ speed: 0 });
   t.after(() => still.close());
+  // Shrinking continues from each list that fails, so the last of them is its result.
+  let smallest = [];
   const hasNoFailover = fc.asyncProperty(faults(), async (drawn) => {
     await still.reset();
     for (const fault of drawn) {
       await applyFault(still, fault);
     }
-    return (await still.events("promoted")).length === 0;
+    const hasFailover = (await still.events("promoted")).length > 0;
+    if (hasFailover) smallest = drawn;
+    return !hasFailover;
   });
-  const { counterexample } = await fc.check(hasNoFailover, { seed: 1 });
-  const [[{ kind, node, length }, ...more]] = counterexample;
+  await assert.rejects(fc.assert(hasNoFailover, { seed: 1 }), /Property failed/);
+  const [{ kind, node, length }, ...more] = smallest;
   assert.deepEqual([kind, node, more], ["pause", "n1", []]);
   assert.ok(length > 5000 && length < 10_000, String(length));
 });
