@@ -1,8 +1,9 @@
 /**
- * Arbitraries for fast-check that draw faults and situations. They need the package `fast-check`.
+ * Arbitraries for fast-check that draw faults and situations. They need the package `fast-check`. The example is for its
+ * version 5; version 4 has `asyncProperty` in place of `property`.
  *
  * ```js
- * await fc.assert(fc.asyncProperty(faults(), async (drawn) => {
+ * await fc.assert(fc.property(faults(), async (drawn) => {
  *   await cluster.reset();
  *   for (const fault of drawn) await applyFault(cluster, fault);
  * }));

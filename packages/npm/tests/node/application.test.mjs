@@ -62,7 +62,7 @@ test("drawn faults shrink to the one that causes a failover", async (t) => {
   t.after(() => still.close());
   // Shrinking continues from each list that fails, so the last of them is its result.
   let smallest = [];
-  const hasNoFailover = fc.asyncProperty(faults(), async (drawn) => {
+  const hasNoFailover = fc.property(faults(), async (drawn) => {
     await still.reset();
     for (const fault of drawn) {
       await applyFault(still, fault);

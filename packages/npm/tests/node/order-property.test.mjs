@@ -27,7 +27,7 @@ async function saveOrder(client, status) {
 }
 
 test("orders are saved", async () => {
-  const property = fc.asyncProperty(situations({ exclude: ["ipv6"], maxLength: 1 }), async (drawn) => {
+  const property = fc.property(situations({ exclude: ["ipv6"], maxLength: 1 }), async (drawn) => {
     await cluster.reset();
     const redisOptions = { connectTimeout: 1000, socketTimeout: 1000 };
     const client = new Redis.Cluster(cluster.startupNodes, { redisOptions }).on("error", () => undefined);
