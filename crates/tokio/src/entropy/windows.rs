@@ -50,8 +50,12 @@ fn imports() -> Option<&'static [Import]> {
     let mut bytes = 0;
     // SAFETY: the executable stays mapped, and its table is an array of addresses with the returned size.
     unsafe {
-        let table =
-            ImageDirectoryEntryToData(GetModuleHandleA(null()), true, IMAGE_DIRECTORY_ENTRY_IAT, &mut bytes);
+        let table = ImageDirectoryEntryToData(
+            GetModuleHandleA(null()),
+            true.into(),
+            IMAGE_DIRECTORY_ENTRY_IAT,
+            &mut bytes,
+        );
         let table = Some(table.cast::<Import>()).filter(|it| !it.is_null() && it.is_aligned())?;
         Some(std::slice::from_raw_parts(table, bytes as usize / size_of::<Import>()))
     }
