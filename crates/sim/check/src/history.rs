@@ -22,7 +22,7 @@ use rcsim_observe::{Consistency, Content, Object, Operation, Witness};
 use rcsim_protocol::SharedSort;
 
 use crate::ledger::Evictions;
-use crate::operation_log::OperationLog;
+use crate::operation_log::{OperationLog, all_slots};
 use crate::stale_reads::StaleRead;
 use keys::{KeyHistories, KeyHistory};
 use object::{ObjectCall, ObjectState};
@@ -36,7 +36,7 @@ const TAIL: usize = 8;
 const CONTENTS: usize = 4;
 
 /// Checks a history. `ended` are the completed operations in the order of their ends, `open` those in progress at the
-/// end; `stale` are the stale reads among `ended` ([`stale_reads`](crate::stale_reads())); `steps_per_key` limits the
+/// end; `stale` are the stale reads among `ended` ([`WriteLedger::stale_reads`](crate::WriteLedger::stale_reads)); `steps_per_key` limits the
 /// search for each key.
 pub fn judge(
     ended: &OperationLog,
@@ -47,7 +47,7 @@ pub fn judge(
 ) -> Consistency {
     let mut consistency =
         Consistency { stale_reads: measures::stale(ended, stale), ..Consistency::default() };
-    ended.visit_groups(&mut |group| {
+    ended.visit_groups(&all_slots(), &mut |group| {
         let open: Vec<Operation> = open.iter().filter(|it| group.covers(&it.key)).cloned().collect();
         judge_keys(KeyHistories::of(&group.operations, &open, evictions), steps_per_key, &mut consistency);
     });

@@ -51,11 +51,13 @@ use rcsim_observe::{
     OperationOutcome, Place, Process, Record, Unreachable, WorldView,
 };
 use rcsim_protocol::key_hash::KeyHash;
-use rcsim_protocol::{NodeIx, SharedSort, Slot, key_slot};
+use rcsim_protocol::{NodeIx, SharedSort, Slot, SlotSet, key_slot};
 
 use crate::catalogue::{Cost, Evidence, Examines, InvariantInfo, Scope};
 use crate::change::ValueChange;
 use crate::facts::claims::Claims;
+use crate::operation_log::{OperationLog, all_slots};
+use crate::stale_reads::{StaleRead, acknowledged_number, may_be_stale, stale_reads};
 use crate::turn::Turn;
 use confirmations::Confirmations;
 use data_set::DataSet;
@@ -153,6 +155,8 @@ pub struct WriteLedger {
     most_fsyncs: u16,
     data_set: DataSet,
     has_client_writes: bool,
+    /// The slots in which a read may have missed an acknowledged write.
+    doubtful_reads: SlotSet,
 }
 
 impl WriteLedger {
@@ -253,6 +257,11 @@ impl WriteLedger {
                     if outcome.is_ok() {
                         held.acknowledge(operation, kind, outcome, trail);
                     }
+                    held.newest = held.newest.max(acknowledged_number(kind, outcome).unwrap_or(0));
+                } else if may_be_stale(operation, kind, outcome, || {
+                    self.keys.get(key).map_or(0, |it| it.newest)
+                }) {
+                    self.doubtful_reads.insert(key_slot(key.as_bytes()));
                 }
             });
             operation.stray_writes(&mut |key, kind| {
@@ -382,6 +391,17 @@ impl WriteLedger {
         losses.extend(self.unserved.losses.iter().cloned());
         losses.shared_sort_by_key(|(loss, _)| loss.acknowledged_ns);
         losses
+    }
+
+    /// The stale reads among the operations that it has taken in, in their order. `losses` are the lost writes.
+    pub fn stale_reads(&self, operations: &OperationLog, losses: &[Loss]) -> Vec<StaleRead> {
+        let stale = stale_reads(operations, &self.doubtful_reads, losses, &self.evicted);
+        debug_assert_eq!(
+            stale,
+            stale_reads(operations, &all_slots(), losses, &self.evicted),
+            "the doubtful reads"
+        );
+        stale
     }
 
     /// The largest number of replicas that WAIT has reported for a write; `None` if no write was acknowledged.

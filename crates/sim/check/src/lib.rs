@@ -18,7 +18,7 @@
 //! | [`mod@bugs`] | the records of the known bugs of real servers |
 //! | `invariants`, [`history`] | the list of all invariants; linearizability |
 //! | `expected` | failed audits and drills as violations |
-//! | [`mod@stale_reads`], [`service`] | reads that missed a write; slots that are not served |
+//! | [`stale_reads`], [`service`] | reads that missed a write; slots that are not served |
 //! | `safety`, `liveness`, [`ledger`], `recovery` | the checkers; the last two follow acknowledged writes (S10, S17) |
 //! | `invariant` | the interface of a checker |
 //! | `violation` | what a checker reports |
@@ -68,5 +68,5 @@ pub use ledger::{Evictions, LostKeys, WriteLedger};
 pub use operation_log::{OperationLog, Outcomes};
 pub use safety::equal_data::is_unlocated;
 pub use service::SlotService;
-pub use stale_reads::{StaleRead, stale_reads};
+pub use stale_reads::StaleRead;
 pub use weaknesses::{Detector, detectors, weakness_names};

@@ -10,7 +10,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use rcsim_observe::{Operation, OperationOutcome};
-use rcsim_protocol::{SLOT_COUNT, key_slot};
+use rcsim_protocol::{SLOT_COUNT, Slot, SlotSet, key_slot};
 
 use block::Block;
 
@@ -127,16 +127,17 @@ impl OperationLog {
         (self.packed_len()..).zip(&self.unpacked).for_each(|(index, operation)| visitor(index, operation));
     }
 
-    /// Unpacks the operations one group at a time. The groups cover all slots.
-    pub(crate) fn visit_groups(&self, visitor: &mut dyn FnMut(&SlotGroup<'_>)) {
+    /// Unpacks the operations one group at a time. The groups cover all slots, but may lack the operations on those that
+    /// are not wanted.
+    pub(crate) fn visit_groups(&self, wanted: &SlotSet, visitor: &mut dyn FnMut(&SlotGroup<'_>)) {
         let all = usize::from(SLOT_COUNT);
         if self.blocks.is_empty() {
             let operations = Cow::Borrowed(self.unpacked());
             return visitor(&SlotGroup { slots: 0..all, operations, indexes: Vec::new() });
         }
-        let unpacked_slots: Vec<usize> = self.unpacked.iter().map(|it| slot_of(&it.key)).collect();
+        let unpacked_slots: Vec<Slot> = self.unpacked.iter().map(|it| key_slot(it.key.as_bytes())).collect();
         let mut counts = vec![0; all];
-        self.visit_slots(&unpacked_slots, |_, slot| counts[slot] += 1);
+        self.visit_slots(&unpacked_slots, wanted, |_, slot| counts[slot] += 1);
 
         let ranges = group_slots(&counts, BLOCK_LEN.max(self.len() / GROUP_SHARE));
         let mut group_of_slot = Vec::with_capacity(all);
@@ -145,7 +146,7 @@ impl OperationLog {
             group_of_slot.resize(slots.end, group);
             members.push(Vec::with_capacity(counts[slots.clone()].iter().sum()));
         }
-        self.visit_slots(&unpacked_slots, |index, slot| {
+        self.visit_slots(&unpacked_slots, wanted, |index, slot| {
             members[group_of_slot[slot]]
                 .push(u32::try_from(index).expect("a run has fewer operations than events"));
         });
@@ -156,14 +157,19 @@ impl OperationLog {
         }
     }
 
-    /// Passes the index and the slot of each operation.
-    fn visit_slots(&self, unpacked_slots: &[usize], mut visitor: impl FnMut(usize, usize)) {
+    /// Passes the index and the slot of each operation on a wanted slot.
+    fn visit_slots(&self, unpacked_slots: &[Slot], wanted: &SlotSet, mut visitor: impl FnMut(usize, usize)) {
+        let mut visit = |index: usize, slot: Slot| {
+            if wanted.contains(slot) {
+                visitor(index, slot.index());
+            }
+        };
         for (number, block) in self.blocks.iter().enumerate() {
             for row in 0..BLOCK_LEN {
-                visitor(number * BLOCK_LEN + row, block.slot(row));
+                visit(number * BLOCK_LEN + row, block.slot(row));
             }
         }
-        (self.packed_len()..).zip(unpacked_slots).for_each(|(index, slot)| visitor(index, *slot));
+        (self.packed_len()..).zip(unpacked_slots).for_each(|(index, slot)| visit(index, *slot));
     }
 }
 
@@ -182,7 +188,7 @@ impl Outcomes {
 
 impl SlotGroup<'_> {
     pub(crate) fn covers(&self, key: &str) -> bool {
-        self.slots.contains(&slot_of(key))
+        self.slots.contains(&key_slot(key.as_bytes()).index())
     }
 
     /// Converts an index in the group to one in the log.
@@ -207,8 +213,9 @@ fn group_slots(counts: &[usize], most: usize) -> Vec<Range<usize>> {
     ranges
 }
 
-fn slot_of(key: &str) -> usize {
-    key_slot(key.as_bytes()).index()
+/// For a search that leaves out no operation.
+pub(crate) fn all_slots() -> SlotSet {
+    SlotSet::range(Slot::FIRST, Slot::LAST)
 }
 
 fn count_outcomes(operations: &[Operation], clients: &mut Vec<Outcomes>) {

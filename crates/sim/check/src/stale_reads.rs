@@ -4,13 +4,16 @@
 //! clients is used. Checked are registers, sessions and counters, whose numbers increase, and lists, whose elements
 //! are appended once. A lost write does not make a read stale. A missing value may also have expired, or been
 //! acknowledged before its key was evicted.
+//!
+//! Nearly every read returns the newest acknowledged number, and that can be seen when it ends. The ledger therefore notes
+//! the slots of all other reads, and only the operations on those slots are unpacked and searched at the end.
 
 use std::collections::BTreeSet;
 
 use indexmap::IndexMap;
 use rcsim_observe::{Loss, Operation, OperationKind, OperationOutcome};
 use rcsim_protocol::key_hash::KeyHash;
-use rcsim_protocol::{Gather, SharedSort};
+use rcsim_protocol::{Gather, SharedSort, SlotSet};
 
 use crate::ledger::Evictions;
 use crate::operation_log::OperationLog;
@@ -54,11 +57,19 @@ enum ReadResult<'a> {
     Elements(&'a [u64]),
 }
 
-/// The stale reads among these operations, in their order. `losses` are the lost writes.
-pub fn stale_reads(operations: &OperationLog, losses: &[Loss], evictions: &Evictions) -> Vec<StaleRead> {
+/// The stale reads among the operations on these slots, in their order. `losses` are the lost writes.
+pub(crate) fn stale_reads(
+    operations: &OperationLog,
+    slots: &SlotSet,
+    losses: &[Loss],
+    evictions: &Evictions,
+) -> Vec<StaleRead> {
+    if slots.is_empty() {
+        return Vec::new();
+    }
     let lost: BTreeSet<(u64, &str)> = losses.iter().map(|loss| (loss.value, &*loss.key)).gather();
     let mut stale = Vec::new();
-    operations.visit_groups(&mut |group| {
+    operations.visit_groups(slots, &mut |group| {
         let in_log = |it: StaleRead| StaleRead {
             read: group.index_in_log(it.read),
             missed: group.index_in_log(it.missed),
@@ -68,6 +79,36 @@ pub fn stale_reads(operations: &OperationLog, losses: &[Loss], evictions: &Evict
     });
     stale.shared_sort_by_key(|it| it.read);
     stale
+}
+
+/// Whether a read that has just ended needs a closer look. `newest` returns at least the greatest number that has been
+/// acknowledged for its key so far.
+pub(crate) fn may_be_stale(
+    read: &Operation,
+    kind: &OperationKind,
+    outcome: &OperationOutcome,
+    newest: impl FnOnce() -> u64,
+) -> bool {
+    match (kind, outcome) {
+        // A write that ends later cannot have been acknowledged before the read began, unless the read took no time.
+        (OperationKind::Get, OperationOutcome::Read(number)) => {
+            number.unwrap_or(0) < newest() || read.invoked_ns >= read.ended_ns
+        }
+        (OperationKind::List, OperationOutcome::Listed(_)) => true,
+        _ => false,
+    }
+}
+
+/// The number that later reads of a register, a session or a counter must at least return after this write.
+pub(crate) fn acknowledged_number(kind: &OperationKind, outcome: &OperationOutcome) -> Option<u64> {
+    match (kind, outcome) {
+        (
+            OperationKind::Set(number) | OperationKind::SetFor { value: number, .. },
+            OperationOutcome::Written,
+        ) => Some(*number),
+        (OperationKind::Increment, OperationOutcome::Counted(count)) => u64::try_from(*count).ok(),
+        _ => None,
+    }
 }
 
 fn find_among(
@@ -86,12 +127,6 @@ fn find_among(
                 ..AcknowledgedWrites::default()
             });
             let saw = match (kind, outcome) {
-                // This read has all writes that ended before it, and the others ended after it began.
-                (OperationKind::Get, OperationOutcome::Read(number))
-                    if number.unwrap_or(0) >= about.newest() && operation.invoked_ns < operation.ended_ns =>
-                {
-                    return;
-                }
                 (OperationKind::Get, OperationOutcome::Read(number)) => ReadResult::Number(*number),
                 (OperationKind::List, OperationOutcome::Listed(elements)) => ReadResult::Elements(elements),
                 _ => {
@@ -99,7 +134,9 @@ fn find_among(
                     return about.note(operation.ended_ns, index, kind, outcome, is_lost);
                 }
             };
-            reads.push(Read { operation, index, key, saw });
+            if may_be_stale(operation, kind, outcome, || about.newest()) {
+                reads.push(Read { operation, index, key, saw });
+            }
         });
     }
     reads.iter().filter_map(|read| told[read.key].missed_by(read)).collect()
@@ -118,20 +155,15 @@ impl AcknowledgedWrites {
         if self.evicted_ns.is_some_and(|evicted_ns| at_ns <= evicted_ns) {
             return;
         }
-        let number = match (kind, outcome) {
-            (
-                OperationKind::Set(number) | OperationKind::SetFor { value: number, .. },
-                OperationOutcome::Written,
-            ) => *number,
-            (OperationKind::Increment, OperationOutcome::Counted(count)) => {
-                u64::try_from(*count).unwrap_or(0)
-            }
-            (OperationKind::Append(element), OperationOutcome::Counted(_)) if !is_lost(*element) => {
-                return self.elements.push((at_ns, *element, index));
-            }
-            _ => return,
-        };
-        if number > self.newest() && !is_lost(number) {
+        if let (OperationKind::Append(element), OperationOutcome::Counted(_)) = (kind, outcome)
+            && !is_lost(*element)
+        {
+            self.elements.push((at_ns, *element, index));
+        }
+        if let Some(number) = acknowledged_number(kind, outcome)
+            && number > self.newest()
+            && !is_lost(number)
+        {
             self.numbers.push((at_ns, number, index));
         }
     }
@@ -174,6 +206,8 @@ mod tests {
     use rcsim_observe::LossCause;
 
     use super::*;
+    use crate::WriteLedger;
+    use crate::operation_log::all_slots;
     use crate::testing::*;
 
     fn set(times: (u64, u64), number: u64) -> Operation {
@@ -184,8 +218,13 @@ mod tests {
         operation(times, OperationKind::Get, OperationOutcome::Read(number))
     }
 
+    /// As in a run, the ledger chooses the slots that are searched.
     fn behind(operations: &[Operation]) -> Vec<u64> {
-        stale_reads(&operations.into(), &[], &Evictions::new()).iter().map(|read| read.behind_ns).collect()
+        let world = CheckBench::new(3, 3).world;
+        let mut ledger = WriteLedger::default();
+        ledger.start(&world);
+        ledger.take_in(operations, &world);
+        ledger.stale_reads(&operations.into(), &[]).iter().map(|read| read.behind_ns).collect()
     }
 
     #[test]
@@ -197,6 +236,11 @@ mod tests {
         assert_eq!(read((60, 70), None), [50]);
         assert_eq!(read((45, 70), Some(2)), [], "3 was acknowledged while it was asked for");
         assert_eq!(read((60, 70), Some(4)), [], "a write that is not yet acknowledged may be seen");
+    }
+
+    #[test]
+    fn a_read_that_takes_no_time_can_miss_a_write_that_is_logged_after_it() {
+        assert_eq!(behind(&[get((10, 10), None), set((0, 10), 1)]), [0]);
     }
 
     #[test]
@@ -246,8 +290,8 @@ mod tests {
             cause: LossCause::ReplicationWindow,
             remedies: Vec::new(),
         };
-        assert_eq!(stale_reads(&operations[..].into(), &[], &Evictions::new()).len(), 1);
-        assert_eq!(stale_reads(&operations[..].into(), &[loss], &Evictions::new()), []);
+        assert_eq!(stale_reads(&operations[..].into(), &all_slots(), &[], &Evictions::new()).len(), 1);
+        assert_eq!(stale_reads(&operations[..].into(), &all_slots(), &[loss], &Evictions::new()), []);
         let session = OperationKind::SetFor { value: 1, for_ms: 1 };
         assert_eq!(
             behind(&[operation((0, 10), session, OperationOutcome::Written), get((60, 70), None)]),
@@ -262,7 +306,11 @@ mod tests {
             operation((30, 40), OperationKind::Get, OperationOutcome::Read(None)),
         ];
         let evicted_at = |at_ns| Evictions::from([(b"k"[..].into(), at_ns)]);
-        assert_eq!(stale_reads(&operations[..].into(), &[], &evicted_at(20)), []);
-        assert_eq!(stale_reads(&operations[..].into(), &[], &evicted_at(5)).len(), 1, "it was written again");
+        assert_eq!(stale_reads(&operations[..].into(), &all_slots(), &[], &evicted_at(20)), []);
+        assert_eq!(
+            stale_reads(&operations[..].into(), &all_slots(), &[], &evicted_at(5)).len(),
+            1,
+            "it was written again"
+        );
     }
 }

@@ -73,7 +73,7 @@ fn push(times: (u64, u64), element: u64, told: i64) -> Operation {
 
 fn judged(operations: &[Operation]) -> Consistency {
     let operations = &operations.into();
-    let stale = crate::stale_reads(operations, &[], &Evictions::new());
+    let stale = crate::stale_reads::stale_reads(operations, &all_slots(), &[], &Evictions::new());
     judge(operations, &[], &stale, &Evictions::new(), MAX_STEPS_PER_KEY)
 }
 

@@ -110,6 +110,8 @@ pub(super) struct KeyWrites {
     pub(super) uses: KeyUses,
     /// Whether a write has ended that was not refused.
     pub(super) may_be_written: bool,
+    /// The greatest number that a read can have missed, even if its write was lost later.
+    pub(super) newest: u64,
 }
 
 /// A write that the owner of its slot does not have.

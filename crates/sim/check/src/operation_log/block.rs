@@ -69,8 +69,8 @@ impl Block {
     }
 
     #[inline(always)]
-    pub(super) fn slot(&self, row: usize) -> usize {
-        self.slots[self.operations.first_of(row) as usize].index()
+    pub(super) fn slot(&self, row: usize) -> Slot {
+        self.slots[self.operations.first_of(row) as usize]
     }
 
     pub(super) fn get(&self, row: usize) -> Operation {

@@ -1,6 +1,6 @@
 //! Counts operations, losses and findings, and compares the numbers with the expected ones.
 
-use rcsim_check::{OperationLog, WriteLedger, stale_reads};
+use rcsim_check::{OperationLog, WriteLedger};
 use rcsim_observe::{Finding, OperationKind};
 use rcsim_scenario::{ClientSpec, Count, LostWrites, Ratio};
 
@@ -20,7 +20,7 @@ pub(super) fn stale(
     ledger: &WriteLedger,
 ) -> u64 {
     let index = number_of(client, clients);
-    let reads = stale_reads(operations, &ledger.losses(), ledger.evictions());
+    let reads = ledger.stale_reads(operations, &ledger.losses());
     reads.iter().filter(|read| index.is_none_or(|index| read.client == index)).count() as u64
 }
 

@@ -48,7 +48,7 @@ mod unobservable;
 
 use std::collections::BTreeSet;
 
-use rcsim_check::{BlindSpots, Dependence, OperationLog, WriteLedger, history, stale_reads};
+use rcsim_check::{BlindSpots, Dependence, OperationLog, WriteLedger, history};
 use rcsim_observe::{
     Application, Consistency, ExpectationPosition, FaultLedger, Finding, Impact, LastingOutage, Record,
     Shortfall, Subject, Unjudged,
@@ -291,7 +291,7 @@ impl Expectations {
                 Expectation::Linearizable(wanted) => {
                     let open = world.unfinished_operations(now_ns);
                     let evictions = ledger.evictions();
-                    let stale = stale_reads(operations, &ledger.losses(), evictions);
+                    let stale = ledger.stale_reads(operations, &ledger.losses());
                     let consistency =
                         history::judge(operations, &open, &stale, evictions, history::MAX_STEPS_PER_KEY);
                     item.judge_order(*wanted, &consistency);

@@ -2,9 +2,7 @@
 
 use std::mem::take;
 
-use rcsim_check::{
-    Checks, LostKeys, OperationLog, RunTotals, Scope, StaleRead, history, invariants, stale_reads,
-};
+use rcsim_check::{Checks, LostKeys, OperationLog, RunTotals, Scope, StaleRead, history, invariants};
 use rcsim_engine::Engine;
 use rcsim_observe::binaries::BinaryReport;
 use rcsim_observe::circumstances::Circumstances;
@@ -191,7 +189,7 @@ impl<'a> FinalState<'a> {
         if scenario.nemesis.is_some() {
             faults.push(crate::nemesis::idle_ledger());
         }
-        let stale = stale_reads(operations, &losses, evictions);
+        let stale = judge.ledger().stale_reads(operations, &losses);
         let (late_writes, losses): (Vec<Loss>, Vec<Loss>) = losses.into_iter().partition(Loss::is_late_write);
         let unfinished = world.unfinished_operations(now_ns);
         let consistency = (options.history || expects_linearizability(scenario))
