@@ -96,7 +96,7 @@ pub fn vocabulary() -> rcsim_scenario::Vocabulary<'static> {
     rcsim_scenario::Vocabulary {
         events: rcsim_observe::event_names(),
         findings: &FINDINGS,
-        weaknesses: rcsim_check::weakness_names(),
+        weaknesses: rcsim_check::weakness_names,
         real_servers: false,
         has_binaries: false,
         has_hooks: false,

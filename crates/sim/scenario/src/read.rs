@@ -38,20 +38,34 @@ pub use target::parse_target;
 pub(crate) use timeline::{action_of, entry_ids};
 
 /// Names that are defined outside of the scenario.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug)]
 pub struct Vocabulary<'a> {
     /// Names of all events.
     pub events: &'a [&'a str],
     /// Names of all findings (invariants): `S1`..
     pub findings: &'a [&'a str],
-    /// Names of the known weaknesses of real servers, such as `EL-05`.
-    pub weaknesses: &'a [&'a str],
+    /// Names of the known weaknesses of real servers, such as `EL-05`. Most scenarios name none, and
+    /// listing them means reading the records of all bugs.
+    pub weaknesses: fn() -> &'static [&'static str],
     /// Whether real servers can join, so that targets may name them: `real-8000`.
     pub real_servers: bool,
     /// Whether server binaries run, which may have settings that the model lacks.
     pub has_binaries: bool,
     /// Whether the reader is a Rust test that has hooks for the election.
     pub has_hooks: bool,
+}
+
+impl Default for Vocabulary<'_> {
+    fn default() -> Self {
+        Vocabulary {
+            events: &[],
+            findings: &[],
+            weaknesses: || &[],
+            real_servers: false,
+            has_binaries: false,
+            has_hooks: false,
+        }
+    }
 }
 
 /// The state while a tree is read.

@@ -55,7 +55,7 @@ pub(super) fn finding(text: &str) -> Result<String, Infallible> {
     let code = |word: &str| {
         let word = word.strip_prefix("W-").or(word.strip_prefix("w-")).unwrap_or(word);
         let known =
-            codes.findings.iter().chain(codes.weaknesses).find(|code| code.eq_ignore_ascii_case(word));
+            codes.findings.iter().chain((codes.weaknesses)()).find(|code| code.eq_ignore_ascii_case(word));
         known.map(|code| (*code).to_owned())
     };
     Ok(text

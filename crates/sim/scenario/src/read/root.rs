@@ -127,7 +127,7 @@ impl Reading<'_> {
     pub(crate) fn check_finding(&mut self, node: &TreeNode, kind: &ValueKind) {
         let Some(name) = node.text() else { return };
         let findings = self.vocabulary.findings;
-        let weaknesses = self.vocabulary.weaknesses;
+        let weaknesses = (self.vocabulary.weaknesses)();
         let (what, first, second, all) = match kind {
             ValueKind::Weakness => {
                 ("weakness or finding", weaknesses, findings, "`rcsim bugs` lists all weaknesses")

@@ -31,7 +31,7 @@ fn vocabulary() -> Vocabulary<'static> {
     Vocabulary {
         events: rcsim_observe::event_names(),
         findings: &FINDINGS,
-        weaknesses: &WEAKNESSES,
+        weaknesses: || &WEAKNESSES,
         real_servers: false,
         has_binaries: false,
         has_hooks: true,
