@@ -119,6 +119,16 @@ fn a_fault_without_effect_gets_its_one_cause_and_remedy() {
             r#""partition": [["n5"], ["*"]], "for": "1us""#,
             "no packet crossed it while it lasted: make it last longer",
         ),
+        (
+            "",
+            r#""network": { "between": ["n1", "n2"], "loss": "1/1000000" }, "for": "3s""#,
+            "it hit no packet while it lasted: make it longer or stronger",
+        ),
+        (
+            "",
+            r#""network": { "between": ["n1", "n2"], "messages": ["ping"], "loss": "1/1000000" }, "for": "3s""#,
+            "it hit none of the ping messages: make it longer or stronger",
+        ),
     ];
     for (before, fault, expected) in cases {
         let ended =

@@ -355,8 +355,12 @@ fn network_fault(run: &Summary, fault: &FaultLedger, start: Option<usize>) -> (S
             let were = if places.len() == 1 { "was" } else { "were" };
             (format!("{} {were} down", named(&places, &run.names)), "add `restart` first")
         }
+        // Packets may have crossed a link with a low rate of loss, and none was dropped. The ledger counts only those hit.
         (None, Some(messages)) => {
-            (format!("no traffic matched {messages}"), "make it last longer, or name other messages")
+            (format!("it hit none of the {messages}"), "make it longer or stronger, or name other messages")
+        }
+        (None, None) if fault.kind == Some(ActionKind::Network) => {
+            ("it hit no packet while it lasted".to_owned(), "make it longer or stronger")
         }
         (None, None) => ("no packet crossed it while it lasted".to_owned(), "make it last longer"),
     }
