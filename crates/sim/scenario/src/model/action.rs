@@ -289,7 +289,8 @@ variants! {
         },
         /// Replicas that fall behind.
         LagReplicas {
-            /// Delays the replication in the shards of these nodes.
+            /// Delays the replication in the shards of these nodes, as a long link does. What a master has sent still arrives if
+            /// it dies meanwhile, so use `cut` to keep writes from a replica.
             who: Target = required("lag-replicas", r#""n1""#),
             /// The delay.
             by: Span = with_default("by", r#""1s""#, r#""200ms""#),
