@@ -179,6 +179,48 @@ fn of_two_sufficient_faults_one_is_named_and_the_other_is_announced() {
     assert_eq!(assert_cause(&scenario, &["partition-1"])["second_way"], true);
 }
 
+/// Three masters are paused in turn. They have no replicas, so each pause is an outage of its own length.
+fn with_three_outages(expectation: Value) -> Value {
+    let mut scenario = with_timeline(json!([
+        { "id": "short", "at": "2s", "pause": "n1", "for": "1500ms" },
+        { "id": "middle", "at": "7s", "pause": "n2", "for": "2500ms" },
+        { "id": "long", "at": "13s", "pause": "n3", "for": "3s" },
+    ]));
+    scenario["cluster"] = json!({ "replicas": 0 });
+    scenario["clients"] = json!([]);
+    scenario["expect"] = json!([expectation]);
+    scenario
+}
+
+#[test]
+#[ignore = "slow"]
+fn each_outage_that_is_too_long_gets_its_cause() {
+    let harms = harms(&with_three_outages(json!({ "longest-outage": "2s" })).to_string(), &[]);
+    assert_eq!(Vec::from_iter(harms.iter().map(|harm| ids(&harm["entries"]))), [["long"], ["middle"]]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_fault_that_can_replace_one_part_of_a_cause_is_announced() {
+    for (limit, cause, has_second_way) in
+        [("3500ms", ["short", "middle"], true), ("5s", ["middle", "long"], false)]
+    {
+        let scenario = with_three_outages(json!({ "time-down": limit }));
+        assert_eq!(assert_cause(&scenario, &cause)["second_way"], has_second_way, "{limit}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn advice_says_that_it_is_only_against_the_loss_if_the_run_has_another_harm() {
+    let mut scenario = with_timeline(json!([{ "at": "5s", "crash": "n1", "for": "100ms" }]));
+    let advice = |scenario: &Value| words(&run_text(&scenario.to_string(), &[]).row("what helps"));
+    assert!(advice(&scenario).starts_with("--set appendonly=yes"));
+
+    scenario["expect"] = json!([{ "lost-acknowledged-writes": 0 }, { "longest-outage": "1s" }]);
+    assert!(advice(&scenario).starts_with("against the loss alone, --set appendonly=yes"));
+}
+
 #[test]
 #[ignore = "slow"]
 fn explain_agrees_with_the_report_and_names_no_cause_when_its_budget_ends() {

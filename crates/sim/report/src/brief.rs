@@ -115,8 +115,8 @@ impl Brief<'_> {
         if let Some(best) = advice::best(run) {
             let is_loss =
                 |kind: &HarmKind| matches!(kind, HarmKind::LostWrites { .. } | HarmKind::LostKeys { .. });
-            let is_about_failure =
-                run.verdict == Verdict::Passed || harms.first().is_some_and(|it| is_loss(&it.kind));
+            let has_only_losses = !harms.is_empty() && harms.iter().all(|it| is_loss(&it.kind));
+            let is_about_failure = run.verdict == Verdict::Passed || has_only_losses;
             let line = if is_about_failure { best } else { format!("against the loss alone, {best}") };
             rows.push(AnswerRow::new("what helps", Style::Heading, line));
         }

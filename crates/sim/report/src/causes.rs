@@ -74,10 +74,10 @@ fn rows_of_harm(run: &Summary, harm: &TestedHarm, has_details: bool) -> Vec<Answ
 
     let rows = match harm.outcome {
         SearchOutcome::Cause { odds, hits_without, has_second_way } => {
-            let second = if has_second_way {
-                "; this run also has a second way to it, which remains without this cause"
-            } else {
-                ""
+            let second = match (has_second_way, harm.factors.len()) {
+                (false, _) => "",
+                (true, 1) => "; this run also has a second way to it, which remains without this cause",
+                (true, _) => "; this run also has a second way to it, which does not need all of these",
             };
             [
                 row("cause", factors()),

@@ -1,7 +1,10 @@
 //! Splits the failure of a run into harms, each of which may have a cause of its own.
 
+use std::cmp::Reverse;
+
 use rcsim_observe::impact::Downtime;
 use rcsim_observe::{Finding, FindingKind, Record, Summary, Verdict};
+use rcsim_protocol::SharedSort;
 use rcsim_scenario::{Count, EventFilter, Expectation, LostWrites, State, Target};
 
 use super::FinishedRun;
@@ -120,24 +123,30 @@ fn harms_behind(
         Expectation::LongestOutage { limits, writes }
             if limits.0.at_least.is_none() && slack_ns.is_none() =>
         {
-            Vec::from_iter(longest_outage(summary, writes, limits.0.at_most.map_or(0, |it| it.as_nanos())))
+            long_outages(summary, writes, limits.0.at_most.map_or(0, |it| it.as_nanos()))
         }
         _ => Vec::new(),
     }
 }
 
-/// The longest outage, of which another run must have one that is also too long, at the same time.
-fn longest_outage(run: &Summary, counts_writes: bool, most_ns: u64) -> Option<Harm> {
+/// The outages that are too long, the longest first. Each of them alone fails the run. Another run has the same harm if it
+/// has an outage at the same time that is also too long.
+fn long_outages(run: &Summary, counts_writes: bool, most_ns: u64) -> Vec<Harm> {
     fn all(run: &Summary, counts_writes: bool) -> &[Downtime] {
         if counts_writes { &run.impact.write_downtimes } else { &run.impact.downtimes }
     }
-    let longest = all(run, counts_writes).iter().max_by_key(|it| it.length_ns())?;
-    let Downtime { from_ns, until_ns, .. } = *longest;
-    let is_same =
-        move |it: &Downtime| it.length_ns() > most_ns && it.from_ns < until_ns && from_ns < it.until_ns;
-    let kind = Harm::of_downtime(longest)?.kind;
-    let harm = Harm::new(kind, until_ns, move |other| all(other, counts_writes).iter().any(is_same));
-    Some(harm.ending_at(until_ns.saturating_add(most_ns)))
+    let mut outages = Vec::from_iter(all(run, counts_writes).iter().filter(|it| it.length_ns() > most_ns));
+    outages.shared_sort_by_key(|it| Reverse(it.length_ns()));
+
+    let harm_of = |outage: &Downtime| {
+        let Downtime { from_ns, until_ns, .. } = *outage;
+        let is_same =
+            move |it: &Downtime| it.length_ns() > most_ns && it.from_ns < until_ns && from_ns < it.until_ns;
+        let kind = Harm::of_downtime(outage)?.kind;
+        let harm = Harm::new(kind, until_ns, move |other| all(other, counts_writes).iter().any(is_same));
+        Some(harm.ending_at(until_ns.saturating_add(most_ns)))
+    };
+    outages.into_iter().filter_map(harm_of).collect()
 }
 
 fn has_lost_too_much(run: &Summary, wanted: LostWrites) -> bool {

@@ -219,12 +219,20 @@ impl Search<'_, '_> {
         Ok(true)
     }
 
-    /// Whether the user's run has the harm even without the cause.
+    /// Whether the user's run has the harm even without one part of the cause. A user who removes a cause removes one fault,
+    /// and another may take its place, as when any two of three outages are too long together.
     fn has_second_way(&mut self) -> Result<bool, OutOfBudget> {
+        if self.kept == self.all {
+            return Ok(false);
+        }
         let faults = self.loose(Removable::Faults);
-        let rest = without(&self.all, if faults.is_empty() { &self.kept } else { &faults });
         let seed = self.experiments.original.summary.seed;
-        Ok(!without(&rest, &self.kept).is_empty() && self.trial(&rest, seed)?.witness.is_some())
+        for part in if faults.is_empty() { self.kept.clone() } else { faults } {
+            if self.trial(&without(&self.all, &[part]), seed)?.witness.is_some() {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     /// Tries other seeds until `enough` have the harm.
