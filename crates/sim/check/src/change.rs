@@ -1,8 +1,12 @@
 //! What an acknowledged write changed in its key, and the numbers in a copy of a key, to look for the change.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rcsim_observe::{CONSUMER_GROUP, Operation, OperationKind, OperationOutcome, StoredStream, StoredValue};
+
+/// The keys that were evicted, with the time of the last eviction in ns.
+pub type Evictions = BTreeMap<Arc<[u8]>, u64>;
 
 /// How to look for a change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

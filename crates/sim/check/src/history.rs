@@ -21,7 +21,7 @@ mod measures;
 use rcsim_observe::{Consistency, Content, Object, Operation, Witness};
 use rcsim_protocol::SharedSort;
 
-use crate::ledger::Evictions;
+use crate::change::Evictions;
 use crate::operation_log::{OperationLog, all_slots};
 use crate::stale_reads::StaleRead;
 use keys::{KeyHistories, KeyHistory};

@@ -54,7 +54,7 @@ use rcsim_protocol::key_hash::KeyHash;
 use rcsim_protocol::{NodeIx, SharedSort, Slot, SlotSet, key_slot};
 
 use crate::catalogue::{Cost, Evidence, Examines, InvariantInfo, Scope};
-use crate::change::ValueChange;
+use crate::change::{Evictions, ValueChange};
 use crate::facts::claims::Claims;
 use crate::operation_log::{OperationLog, all_slots};
 use crate::stale_reads::{StaleRead, acknowledged_number, may_be_stale, stale_reads};
@@ -118,9 +118,6 @@ of the same name, and only `late-write` and `expired-early` need no such event."
 const WRITES_PER_PACKING: usize = 32_768;
 /// A comparison of all keys counts as so many writes, because it is cheaper after a packing.
 const WRITES_PER_COMPARISON: usize = 256;
-
-/// The keys that were evicted, with the time of the last eviction in ns.
-pub type Evictions = BTreeMap<Arc<[u8]>, u64>;
 
 /// The entries are boxed, because the map copies them all whenever it grows.
 type Keys = IndexMap<Arc<str>, Box<KeyWrites>, KeyHash>;

@@ -17,10 +17,9 @@
 //! | `weaknesses` | the detectors of known weaknesses and exemptions |
 //! | [`mod@bugs`] | the records of the known bugs of real servers |
 //! | `invariants`, [`history`] | the list of all invariants; linearizability |
-//! | `expected` | failed audits and drills as violations |
-//! | [`stale_reads`], [`service`] | reads that missed a write; slots that are not served |
+//! | `expected`, [`service`] | failed audits and drills as violations; slots that are not served |
 //! | `safety`, `liveness`, [`ledger`], `recovery` | the checkers; the last two follow acknowledged writes (S10, S17) |
-//! | `invariant` | the interface of a checker |
+//! | `invariant`, [`stale_reads`] | the interface of a checker; reads that missed a write |
 //! | `violation` | what a checker reports |
 //! | `facts` with `scene` and `turn` | what checkers and detectors see: the journal, claims, quiet periods, time limits |
 //! | [`catalogue`], `blind_spots`, `change` | descriptions of invariants; what server binaries hide; changes to keys |
@@ -61,10 +60,11 @@ mod weaknesses;
 pub use blind_spots::BlindSpots;
 pub use bugs::{Bug, Demonstration, Observed, Presence, bug, bugs};
 pub use catalogue::{Cost, Examines, InvariantInfo, Scope};
+pub use change::Evictions;
 pub use checks::{Checks, RunTotals, Setup};
 pub use expected::{Dependence, EXPECTED_RESULTS};
 pub use invariants::{describe, invariants};
-pub use ledger::{Evictions, LostKeys, WriteLedger};
+pub use ledger::{LostKeys, WriteLedger};
 pub use operation_log::{OperationLog, Outcomes};
 pub use safety::equal_data::is_unlocated;
 pub use service::SlotService;

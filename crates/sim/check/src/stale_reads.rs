@@ -15,7 +15,7 @@ use rcsim_observe::{Loss, Operation, OperationKind, OperationOutcome};
 use rcsim_protocol::key_hash::KeyHash;
 use rcsim_protocol::{Gather, SharedSort, SlotSet};
 
-use crate::ledger::Evictions;
+use crate::change::Evictions;
 use crate::operation_log::OperationLog;
 
 /// A stale read.

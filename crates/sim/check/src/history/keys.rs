@@ -13,8 +13,8 @@ use rcsim_observe::{Object, Operation, OperationKind, OperationOutcome, Unchecke
 use rcsim_protocol::key_hash::KeyHash;
 
 use super::object::{Act, ObjectCall};
+use crate::change::Evictions;
 use crate::change::parts;
-use crate::ledger::Evictions;
 
 /// Stands for all list elements that no read returned and no reply confirmed.
 const UNSEEN: u64 = u64::MAX;
