@@ -218,7 +218,7 @@ def build(commit: str, folder: Path) -> Path:
     revision = subprocess.check_output(["git", "rev-parse", commit], cwd=REPOSITORY, text=True).strip()
     user = folder / "user"
     (user / "src").mkdir(parents=True)
-    (user / "src/lib.rs").touch()
+    (user / "src/lib.rs").write_text("pub use rcsim;\n")
     dependency = f'rcsim = {{ git = "{url}", rev = "{revision}", features = ["proptest"] }}'
     (user / "Cargo.toml").write_text(f'[package]\nname = "user"\nedition = "2024"\n[dependencies]\n{dependency}\n')
 
