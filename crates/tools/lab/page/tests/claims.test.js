@@ -82,10 +82,10 @@ const CLAIMS = [
   ],
   [
     { "Either of its replicas, n4 or n7": (s) => s.think("n1", "F") && s.masterOf("n4") + s.masterOf("n7") === "n1n1", "which is 9 so far": (s) => s.running.every((it) => it.newest === 9) },
-    { "n4, which now hears everything half a second late": (s) => Math.abs(s.at(30_000).since("promoted") - s.at(30_000).since("reconfigured", { node: "n4" }) - 500) < 20, "these two have the same data": (s) => s.events("election-scheduled", { offset: s.events("election-scheduled")[0].offset }).length === 2, "✓so that the replica with the newest data": (s) => s.events("election-scheduled", { rank: 0 }).filter((it) => it.delay_ms < 1000).length === 2 },
+    { "now reach n4 half a second late": (s) => Math.abs(s.at(30_000).since("promoted") - s.at(30_000).since("reconfigured", { node: "n4" }) - 500) < 20, "these two have the same data": (s) => s.events("election-scheduled", { offset: s.events("election-scheduled")[0].offset }).length === 2, "✓so that the replica with the newest data": (s) => s.events("election-scheduled", { rank: 0 }).filter((it) => it.delay_ms < 1000).length === 2 },
     {
       "n7 has finished waiting first, so it raises its epoch to 10": (s) => s.who("election-started", { epoch: 10 }) === "n7",
-      "Every node gets the request": (s) => s.flying("auth-req") === 7,
+      "sent its request to every node, but none has received it yet": (s) => s.flying("auth-req") === 7,
       "✓no, there are not enough votes": (s) => s.node("n7").majority === 2 && s.states.filter((it) => it.slots).length <= 3,
     },
     {
@@ -173,7 +173,7 @@ const CLAIMS = [
       "sent its one vote for epoch 10, and refuses": (s) => s.flying("auth-ack") === 2 && s.who("vote-denied", { why: "already-voted" }) === "n2 n3",
     },
     { "one vote each": (s) => s.who("vote-received") === "n7 n4" && s.isDown(), "✓a new election, in a higher epoch": (s) => s.at(30_000).who("election-won", { epoch: 11 }) },
-    { "n4 asks alone, and gets both votes": (s) => s.who("election-started") === "n4 n7 n4" && s.who("election-won", { epoch: 11, votes: 2 }) === "n4", "more than 12 seconds": (s) => s.since("vote-received") > 12_000 },
+    { "n4 asks alone, and gets both votes": (s) => s.who("election-started") === "n4 n7 n4" && s.who("election-won", { epoch: 11, votes: 2 }) === "n4", "more than 12 seconds": (s) => s.since("vote-received") > 12_000, "n7 has planned to try again too": (s) => s.events("election-scheduled", { node: "n7" }).length === 2 },
   ],
   [
     { "the connection breaks": (s) => /closed the connection/.test(s.printed), "✓nothing": (s) => s.who("keys-changed", { node: "n1" }) },
