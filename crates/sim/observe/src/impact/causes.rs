@@ -126,7 +126,7 @@ pub enum SearchOutcome {
         odds: Odds,
         /// The most of the same seeds that have the harm without one of them.
         hits_without: u64,
-        /// Whether the whole run without them still has the harm.
+        /// Whether the whole run still has the harm without one of them.
         has_second_way: bool,
     },
     /// The harm needs no entry and no missing safeguard.
