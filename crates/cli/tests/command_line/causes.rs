@@ -201,6 +201,23 @@ fn each_outage_that_is_too_long_gets_its_cause() {
 
 #[test]
 #[ignore = "slow"]
+fn a_limit_on_the_whole_run_is_missed_where_it_is_first_exceeded() {
+    for (expectation, at_ms) in [
+        (json!({ "longest-outage": "2s" }), 9_000.0),
+        (json!({ "longest-outage": "2700ms" }), 15_700.0),
+        (json!({ "time-down": "2s" }), 7_500.0),
+        (json!({ "time-down": "5s" }), 14_000.0),
+        (json!({ "never": "fault-started" }), 2_000.0),
+        (json!({ "event": "fault-started", "count": 2 }), 13_000.0),
+    ] {
+        let scenario = with_three_outages(expectation.clone()).to_string();
+        let report = object(&run_text(&scenario, &["--format", "json"]));
+        assert_eq!(report["findings"][0]["at_ms"].as_f64(), Some(at_ms), "{expectation}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
 fn a_fault_that_can_replace_one_part_of_a_cause_is_announced() {
     for (limit, cause, has_second_way) in
         [("3500ms", ["short", "middle"], true), ("5s", ["middle", "long"], false)]

@@ -81,7 +81,7 @@ pub fn harms_of_finding(run: FinishedRun<'_>, finding: &Finding) -> Vec<Harm> {
 
     let mut harms = expected.map(|it| harms_behind(run, finding, it, slack_ns)).unwrap_or_default();
     if harms.is_empty() {
-        harms.push(Harm::of_finding(finding, slack_ns));
+        harms.push(Harm { at_ns: counted_until_ns(run, finding), ..Harm::of_finding(finding, slack_ns) });
     }
     // A drawn expectation holds only after all earlier steps, so it would fail without them on a correct server too.
     let check = finding.facts.expectation.as_ref().and_then(|it| it.check.as_ref());
@@ -95,6 +95,17 @@ pub fn harms_of_finding(run: FinishedRun<'_>, finding: &Finding) -> Vec<Harm> {
     harms
 }
 
+/// The time up to which faults can add to a finding, in ns. A limit on the events or outages of the whole run has its
+/// finding where it is first exceeded, but later faults may exceed it too.
+fn counted_until_ns(run: FinishedRun<'_>, finding: &Finding) -> u64 {
+    let is_of_whole_run = finding.facts.expectation.as_ref().is_some_and(|it| it.check.is_none());
+    let is_limit = expectation_of_finding(run.scenario, finding).is_some_and(|it| {
+        it.events().is_some()
+            || matches!(it, Expectation::LongestOutage { .. } | Expectation::TimeDown { .. })
+    });
+    if is_of_whole_run && is_limit { run.summary.sim_ns } else { finding.at_ns }
+}
+
 /// The losses, outages or events by which an expectation was missed; none if it is not about single ones.
 fn harms_behind(
     run: FinishedRun<'_>,
@@ -105,8 +116,9 @@ fn harms_behind(
     let summary = run.summary;
     if let Some((filter, Count::NONE)) = expected.events() {
         let mut story = StoryFilter::default();
+        let until_ns = counted_until_ns(run, finding);
         let is_forbidden =
-            |it: &&Record| story.keeps(it) && it.at_ns <= finding.at_ns && is_meant(&filter, it, summary);
+            |it: &&Record| story.keeps(it) && it.at_ns <= until_ns && is_meant(&filter, it, summary);
         return summary.records.iter().filter(is_forbidden).map(|it| Harm::of_event(run, it)).collect();
     }
     match *expected {

@@ -57,6 +57,7 @@ impl TrackedExpectation {
             limits: TimeLimits::default(),
             log: None,
             lateness: None,
+            exceeded_ns: None,
             answer: None,
             checked_ns: None,
             unknown_losses: None,
@@ -81,9 +82,18 @@ impl TrackedExpectation {
         losses.filter(|loss| wanted.counts(loss)).min_by_key(|loss| loss.noticed_ns)
     }
 
-    /// The time of its miss, in ns.
+    /// The time of its miss, in ns. Replays open there, so the end of the run is the last choice.
     pub(super) fn missed_ns(&self, end_ns: u64) -> u64 {
-        self.lateness.as_ref().map(|it| it.at_ns).or(self.checked_ns).unwrap_or(end_ns)
+        let late_ns = self.lateness.as_ref().map(|it| it.at_ns);
+        late_ns.or(self.checked_ns).or(self.exceeded_ns).unwrap_or(end_ns)
+    }
+
+    /// Counts an event that matches its filter.
+    pub(super) fn count_event(&mut self, at_ns: u64) {
+        if self.spec.events().is_some_and(|(_, count)| count.at_most == Some(self.seen)) {
+            self.exceeded_ns = Some(at_ns);
+        }
+        self.seen += 1;
     }
 
     /// What it has examined, or else why there was nothing.
@@ -190,6 +200,7 @@ impl TrackedExpectation {
                 Some(limit) => {
                     let (time_ns, answer) = limit.judge(self.checked_ns, end);
                     self.tally = Tally::of(time_ns);
+                    self.exceeded_ns = limit.exceeded_ns(end);
                     self.subjects = if end.has_served { SLOT_COUNT.into() } else { 0 };
                     self.answer = Some(answer);
                 }

@@ -92,6 +92,8 @@ struct TrackedExpectation {
     log: Option<usize>,
     /// The first time limit that it has missed.
     lateness: Option<Lateness>,
+    /// When the events or outages first went beyond its upper limit, in ns.
+    exceeded_ns: Option<u64>,
     /// Its result. A `check` gives most expectations theirs at once; the others get it at the end of the run.
     answer: Option<Answer>,
     /// The time of its `check`; `None` if it refers to the whole run.
@@ -181,7 +183,7 @@ impl Expectations {
         }
         for item in self.items.iter_mut().take_while(|item| item.checked_ns.is_none()) {
             if item.events.as_ref().is_some_and(|wanted| events::is_meant(wanted, record, world)) {
-                item.seen += 1;
+                item.count_event(record.at_ns);
             }
         }
     }

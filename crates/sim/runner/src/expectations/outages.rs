@@ -50,7 +50,7 @@ impl OutageLimit {
 
     /// The time that it limits, in ns, and its result. `checked_ns` is the time of its `check`, if it has one.
     pub(super) fn judge(self, checked_ns: Option<u64>, end: &RunEnd<'_>) -> (u64, Answer) {
-        let downtimes = if self.counts_writes { &end.impact.write_downtimes } else { &end.impact.downtimes };
+        let downtimes = self.downtimes(end);
         let until_ns = checked_ns.unwrap_or(end.now_ns);
         let lengths = downtimes.iter().map(|it| it.until_ns.min(until_ns).saturating_sub(it.from_ns));
         let time_ns = if self.is_total { lengths.sum() } else { lengths.max().unwrap_or(0) };
@@ -66,5 +66,23 @@ impl OutageLimit {
             Answer::Held(seen)
         };
         (time_ns, answer)
+    }
+
+    /// The moment at which an outage has used up the allowed time and still continues, in ns.
+    pub(super) fn exceeded_ns(self, end: &RunEnd<'_>) -> Option<u64> {
+        let mut left_ns = self.bounds.at_most?.as_nanos();
+        for outage in self.downtimes(end) {
+            if outage.length_ns() > left_ns {
+                return Some(outage.from_ns + left_ns);
+            }
+            if self.is_total {
+                left_ns -= outage.length_ns();
+            }
+        }
+        None
+    }
+
+    fn downtimes<'a>(self, end: &RunEnd<'a>) -> &'a [Downtime] {
+        if self.counts_writes { &end.impact.write_downtimes } else { &end.impact.downtimes }
     }
 }
