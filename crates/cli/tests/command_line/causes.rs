@@ -218,6 +218,14 @@ fn a_limit_on_the_whole_run_is_missed_where_it_is_first_exceeded() {
 
 #[test]
 #[ignore = "slow"]
+fn forbidden_events_after_the_first_are_harms_too() {
+    let harms = harms(&with_three_outages(json!({ "never": "fault-started" })).to_string(), &[]);
+    let times_ms = Vec::from_iter(harms.iter().filter_map(|harm| harm["at_ms"].as_f64()));
+    assert_eq!(times_ms, [2_000.0, 7_000.0, 13_000.0]);
+}
+
+#[test]
+#[ignore = "slow"]
 fn a_fault_that_can_replace_one_part_of_a_cause_is_announced() {
     for (limit, cause, has_second_way) in
         [("3500ms", ["short", "middle"], true), ("5s", ["middle", "long"], false)]

@@ -95,8 +95,9 @@ pub fn harms_of_finding(run: FinishedRun<'_>, finding: &Finding) -> Vec<Harm> {
     harms
 }
 
-/// The time up to which faults can add to a finding, in ns. A limit on the events or outages of the whole run has its
-/// finding where it is first exceeded, but later faults may exceed it too.
+/// The latest time at which a fault can be a cause of this finding, in ns. That is usually the finding's own time.
+/// But a finding about too many events or too long outages has the time at which the limit was first exceeded, and
+/// later faults may have exceeded it again. For such a finding, the whole run is searched.
 fn counted_until_ns(run: FinishedRun<'_>, finding: &Finding) -> u64 {
     let is_of_whole_run = finding.facts.expectation.as_ref().is_some_and(|it| it.check.is_none());
     let is_limit = expectation_of_finding(run.scenario, finding).is_some_and(|it| {

@@ -45,12 +45,13 @@ pub(super) struct ClientFacts<'a> {
 impl TrackedExpectation {
     /// `check` is the id of its entry, unless it is in the list `expect`.
     pub(super) fn new(spec: &Expectation, check: Option<&str>, index: usize) -> TrackedExpectation {
-        let events = spec.events().map(|(wanted, _)| wanted);
+        let (events, count) = spec.events().unzip();
         TrackedExpectation {
             spec: spec.clone(),
             position: ExpectationPosition { check: check.map(str::to_owned), index },
             label: format!("{}-{}", check.unwrap_or("expect"), index + 1),
             events,
+            allowed_events: count.and_then(|it| it.at_most),
             seen: 0,
             tally: Tally::default(),
             subjects: 0,
@@ -82,7 +83,8 @@ impl TrackedExpectation {
         losses.filter(|loss| wanted.counts(loss)).min_by_key(|loss| loss.noticed_ns)
     }
 
-    /// The time of its miss, in ns. Replays open there, so the end of the run is the last choice.
+    /// The time of its miss, in ns. A replay opens at this time, so it is the end of the run only if no earlier
+    /// moment is known.
     pub(super) fn missed_ns(&self, end_ns: u64) -> u64 {
         let late_ns = self.lateness.as_ref().map(|it| it.at_ns);
         late_ns.or(self.checked_ns).or(self.exceeded_ns).unwrap_or(end_ns)
@@ -90,7 +92,7 @@ impl TrackedExpectation {
 
     /// Counts an event that matches its filter.
     pub(super) fn count_event(&mut self, at_ns: u64) {
-        if self.spec.events().is_some_and(|(_, count)| count.at_most == Some(self.seen)) {
+        if self.allowed_events == Some(self.seen) {
             self.exceeded_ns = Some(at_ns);
         }
         self.seen += 1;

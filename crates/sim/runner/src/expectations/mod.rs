@@ -81,6 +81,8 @@ struct TrackedExpectation {
     label: String,
     /// The events that it counts, if any.
     events: Option<EventFilter>,
+    /// How many of them may happen; `None` if there is no upper limit.
+    allowed_events: Option<u64>,
     /// Their number so far.
     seen: u64,
     /// The operations that it has counted, if it is about any.
