@@ -58,8 +58,6 @@ mod clients;
 mod committed;
 #[path = "../compatibility/0.3/orders.rs"]
 mod compatibility_0_3;
-#[path = "../compatibility/0.6/library/mod.rs"]
-mod compatibility_0_6;
 #[path = "../compatibility/0.7/property.rs"]
 mod compatibility_0_7;
 #[path = "../compatibility/0.7/library/mod.rs"]

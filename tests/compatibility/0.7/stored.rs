@@ -8,6 +8,9 @@ use serde_json::Value;
 use crate::binary::{empty_folder, free_path, object, path, rcsim};
 use crate::compatibility::assert_same_shape;
 
+/// The first files are from an early build of 0.7, and those in `released` from the release itself.
+const BUILDS: [&str; 2] = ["", "released/"];
+
 fn stored(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/compatibility/0.7").join(name)
 }
@@ -23,7 +26,7 @@ fn files_in(folder: &Path) -> Vec<PathBuf> {
 
 /// Copies a stored folder, because rcsim locks the folders that it reads.
 fn copy_of(name: &str) -> PathBuf {
-    let copy = empty_folder(&format!("{name}-0.7"));
+    let copy = empty_folder(&format!("{}-0.7", name.replace('/', "-")));
     let failures = copy.join("failures");
     fs::create_dir(&failures).expect("a scratch folder");
     for (from, to) in [(stored(name), &copy), (stored(name).join("failures"), &failures)] {
@@ -66,10 +69,13 @@ fn assert_keeps_parts(old: &Value, new: &Value, pointers: &[&str]) {
 
 #[test]
 fn saved_scenarios_and_findings_keep_all_their_keys() {
-    let mut files = vec![stored("keys.json"), stored("shrunk.json"), stored("sweep/scenario.json")];
-    files.extend(files_in(&stored("sweep/failures")));
-    files.extend(files_in(&stored("search/failures")));
-    assert_eq!(files.len(), 9);
+    let mut files = vec![stored("keys.json")];
+    for build in BUILDS.map(stored) {
+        files.extend([build.join("shrunk.json"), build.join("sweep/scenario.json")]);
+        files.extend(files_in(&build.join("sweep/failures")));
+        files.extend(files_in(&build.join("search/failures")));
+    }
+    assert_eq!(files.len(), 18);
     for file in files {
         let text = fs::read_to_string(&file).expect("it is committed");
         let scenario =
@@ -84,12 +90,14 @@ fn saved_scenarios_and_findings_keep_all_their_keys() {
 
 #[test]
 fn a_scenario_with_a_checksum_is_replaced_only_while_it_is_unedited() {
-    let text = fs::read_to_string(stored("shrunk.json")).expect("it is committed");
-    let file = free_path("shrunk-0.7.json");
-    for (content, code) in [(text.clone(), 0), (text.replace("crash-1", "my-crash"), 2)] {
-        fs::write(&file, content).expect("a scratch file");
-        let ended = rcsim(&["plan", path(&stored("scenario.json")), "--out", path(&file)]);
-        assert_eq!(ended.code, code, "{}", ended.stderr);
+    for build in BUILDS {
+        let text = fs::read_to_string(stored(&format!("{build}shrunk.json"))).expect("it is committed");
+        let file = free_path("shrunk-0.7.json");
+        for (content, code) in [(text.clone(), 0), (text.replace("crash-1", "my-crash"), 2)] {
+            fs::write(&file, content).expect("a scratch file");
+            let ended = rcsim(&["plan", path(&stored("scenario.json")), "--out", path(&file)]);
+            assert_eq!(ended.code, code, "{}", ended.stderr);
+        }
     }
 }
 
@@ -97,46 +105,68 @@ fn a_scenario_with_a_checksum_is_replaced_only_while_it_is_unedited() {
 #[test]
 #[ignore = "slow"]
 fn a_reader_of_causes_finds_all_that_it_knows() {
-    let ended = rcsim(&["run", path(&stored("shrunk.json")), "--format=json"]);
-    let new = &object(&ended)["answer"]["causes"];
-    assert!(new[0]["entries"][0].is_object(), "{new}");
-    assert_same_shape(&json_in(&stored("report.json"))["answer"]["causes"], &new.to_string(), "causes");
+    for build in BUILDS {
+        let ended = rcsim(&["run", path(&stored(&format!("{build}shrunk.json"))), "--format=json"]);
+        let new = &object(&ended)["answer"]["causes"];
+        assert!(new[0]["entries"][0].is_object(), "{new}");
+        assert_same_shape(
+            &json_in(&stored(&format!("{build}report.json")))["answer"]["causes"],
+            &new.to_string(),
+            "causes",
+        );
+    }
 }
 
 #[test]
 fn a_sweep_keeps_its_findings_and_its_figures() {
-    let whole = free_path("merged-sweep-0.7");
-    let new = object(&rcsim(&["merge", "--format=json", path(&copy_of("sweep")), "--out", path(&whole)]));
-    let old = json_in(&stored("sweep/summary.json"));
-    let parts = ["/version", "/profiles", "/done", "/exit", "/verdicts", "/findings", "/events", "/damage"];
-    assert_keeps_parts(&old, &new, &parts);
-    assert_keeps_parts(&old, &new, &["/judgement", "/coverage/situations"]);
+    for build in BUILDS {
+        let whole = free_path(&format!("merged-sweep-0.7-{}", build.trim_end_matches('/')));
+        let new = object(&rcsim(&[
+            "merge",
+            "--format=json",
+            path(&copy_of(&format!("{build}sweep"))),
+            "--out",
+            path(&whole),
+        ]));
+        let old = json_in(&stored(&format!("{build}sweep/summary.json")));
+        let parts =
+            ["/version", "/profiles", "/done", "/exit", "/verdicts", "/findings", "/events", "/damage"];
+        assert_keeps_parts(&old, &new, &parts);
+        assert_keeps_parts(&old, &new, &["/judgement", "/coverage/situations"]);
+    }
 }
 
 #[test]
 fn a_comparison_keeps_its_figures() {
-    let folder = empty_folder("comparison-0.7");
-    let part = folder.join("part.jsonl");
-    fs::copy(stored("comparison.jsonl"), &part).expect("a scratch file");
-    let whole = folder.join("whole.jsonl");
-    let new = object(&rcsim(&["merge", "--format=json", path(&part), "--out", path(&whole)]));
-    assert_keeps_parts(&json_in(&stored("comparison-table.json")), &new, &["/seeds", "/variants", "/best"]);
+    for build in BUILDS {
+        let folder = empty_folder(&format!("comparison-0.7-{}", build.trim_end_matches('/')));
+        let part = folder.join("part.jsonl");
+        fs::copy(stored(&format!("{build}comparison.jsonl")), &part).expect("a scratch file");
+        let whole = folder.join("whole.jsonl");
+        let new = object(&rcsim(&["merge", "--format=json", path(&part), "--out", path(&whole)]));
+        assert_keeps_parts(
+            &json_in(&stored(&format!("{build}comparison-table.json"))),
+            &new,
+            &["/seeds", "/variants", "/best"],
+        );
+    }
 }
 
 #[test]
 fn a_search_keeps_its_runs_and_its_accepted_findings() {
-    let part = copy_of("search");
-    let whole = free_path("merged-search-0.7");
-    let merge = ["merge", "--format=json", path(&part), "--out", path(&whole)];
-    let old = json_in(&stored("search-report.json"));
-    let parts = ["/exit", "/runs", "/runs_due", "/kinds", "/conditions", "/not_tried", "/findings"];
-    assert_keeps_parts(&old, &object(&rcsim(&merge)), &parts);
+    for build in BUILDS {
+        let part = copy_of(&format!("{build}search"));
+        let whole = free_path(&format!("merged-search-0.7-{}", build.trim_end_matches('/')));
+        let merge = ["merge", "--format=json", path(&part), "--out", path(&whole)];
+        let old = json_in(&stored(&format!("{build}search-report.json")));
+        let parts = ["/exit", "/runs", "/runs_due", "/kinds", "/conditions", "/not_tried", "/findings"];
+        assert_keeps_parts(&old, &object(&rcsim(&merge)), &parts);
 
-    let file = stored("accepted.txt");
-    let accepted = object(&rcsim(&[&merge[..], &["--expect", path(&file), "--fail-on", "any"]].concat()));
-    assert_eq!(accepted["exit"], 0);
-    for finding in 0..4 {
-        assert_eq!(accepted["findings"][finding]["accepted"], true);
+        let file = stored(&format!("{build}accepted.txt"));
+        let accepted = object(&rcsim(&[&merge[..], &["--expect", path(&file), "--fail-on", "any"]].concat()));
+        assert_eq!(accepted["exit"], 0);
+        let findings = accepted["findings"].as_array().expect("a list");
+        assert!(findings.len() >= 4 && findings.iter().all(|finding| finding["accepted"] == true));
     }
 }
 

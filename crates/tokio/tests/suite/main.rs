@@ -3,8 +3,8 @@
 #![allow(unexpected_cfgs, reason = "users set `tokio_unstable`")]
 
 mod clients;
-#[path = "../../../../tests/compatibility/0.6/tokio/mod.rs"]
-mod compatibility_0_6;
+#[path = "../../../../tests/compatibility/0.7/tokio/mod.rs"]
+mod compatibility_0_7;
 mod guide;
 mod hosts;
 mod isolation;

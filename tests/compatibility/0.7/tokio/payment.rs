@@ -14,7 +14,7 @@ async fn pay(redis: &mut impl ConnectionLike, id: &str, cents: u32) -> RedisResu
 #[ignore = "slow"]
 fn a_payment_counts_once() -> rcsim_tokio::Result {
     let cluster = Simulation::builder().setting("cluster-node-timeout", "1s");
-    let known = "depends on a write*\n gave up on OOM\n review: the client*";
+    let known = "depends on a write*";
     Test::new(cluster).accept(known).search(|sim| {
         sim.block_on("shop", async {
             let mut redis = rcsim_tokio::redis::cluster().await?;

@@ -1,4 +1,4 @@
-//! The programs of the library's reference, and each call in its tables and in those of the guide to property tests.
+//! The programs of the library's reference, and each call in its tables.
 
 use std::error::Error;
 
