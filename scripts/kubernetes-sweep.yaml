@@ -25,7 +25,7 @@ spec:
             claimName: rcsim-sweep
       containers:
         - name: rcsim
-          image: ghcr.io/OWNER/rcsim:0.7.0
+          image: ghcr.io/OWNER/rcsim:0.8.0
           resources:
             requests: { cpu: "4", memory: 1Gi }
             limits: { cpu: "4", memory: 4Gi }
