@@ -26,7 +26,7 @@ const fn arrows(
 /// From the bottom to the top. Beside the house stand `xtask`, which may use anything, and this package.
 #[rustfmt::skip]
 const HOUSE: &[Arrows] = &[
-    arrows("protocol", &[], &["crc16", "itoa", "percent-encoding", "smallvec", "thiserror"]),
+    arrows("protocol", &[], &["crc16", "itoa", "percent-encoding", "smallvec", "strsim", "thiserror"]),
     arrows("shell", &["protocol"], &["litemap", "regex-lite"]),
     arrows("engine", &["protocol"], &["rand", "rand_chacha", "thiserror", "xxhash-rust"]),
     arrows("observe", &["protocol"], &[]),

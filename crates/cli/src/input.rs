@@ -13,6 +13,7 @@ pub(crate) mod arguments;
 pub(crate) mod build_tools;
 pub(crate) mod compose;
 pub(crate) mod input_line;
+pub(crate) mod placeholders;
 pub(crate) mod program_inputs;
 pub(crate) mod programs;
 pub(crate) mod secrets;

@@ -7,6 +7,7 @@ use std::fmt;
 
 use rcsim::internal::Internals;
 use rcsim_observe::{ActionKind, EventKind, LoggedRequest, RequestNotice};
+use rcsim_protocol::passwords::find_in_words;
 use rcsim_report::Symbol;
 use rcsim_scenario::RequestMoment;
 use serde_json::{Value, json};
@@ -191,6 +192,7 @@ fn naming(node: &str, value: Value) -> Value {
 /// The name of a command and its first argument, unless that may be a password or a whole script.
 fn beginning(request: &LoggedRequest) -> String {
     let Some(command) = request.command() else { return String::new() };
-    let length = if ["AUTH", "HELLO", "EVAL"].iter().any(|name| command.is(0, name)) { 1 } else { 2 };
-    command.words().take(length).map(String::from_utf8_lossy).collect::<Vec<_>>().join(" ")
+    let words = Vec::from_iter(command.words().take(2).map(String::from_utf8_lossy));
+    let is_shown = !command.is(0, "EVAL") && find_in_words(&words).is_empty();
+    if is_shown { words.join(" ") } else { words[0].to_string() }
 }

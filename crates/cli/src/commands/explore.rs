@@ -23,6 +23,7 @@ use crate::exit::{CommandError, Exit};
 use crate::input::arguments::{
     BuildArguments, ExploreArguments, ExploreFormat, MergeArguments, ServerArguments,
 };
+use crate::input::placeholders::Placeholders;
 use crate::input::servers::OpenBuilds;
 use crate::input::{program_inputs, programs, secrets, stored_command};
 use crate::interrupt;
@@ -275,6 +276,7 @@ fn resume(
             path.display()
         )));
     }
+    secrets::hide_passwords(&stored.scenario, &stored.scenario.passwords(), Placeholders::new());
     secrets::hide(&stored.scenario);
     let builds = binaries.builds_for(&stored.scenario)?;
     let (folder, mut description) = reopen(path, terminal)?;

@@ -130,7 +130,9 @@ fn cluster(arguments: &TestClientArguments, terminal: &Terminal) -> Result<(Scen
         defaults: Vec::new(),
         has_binaries: false,
     };
-    let changes = ScenarioArguments { set: arguments.set.clone(), ..ScenarioArguments::default() };
+    let mut changes = ScenarioArguments { set: arguments.set.clone(), ..ScenarioArguments::default() };
+    // A real client logs in.
+    changes.compose.needs_passwords = true;
     source::scenario_with(&source, &changes, &rcsim_runner::vocabulary(), terminal)
 }
 

@@ -246,13 +246,16 @@ pub(crate) struct ComposeFileArguments {
     /// Create the cluster, if the compose file starts nodes but never joins them
     #[arg(long)]
     pub(crate) create: bool,
-    /// Keep the real passwords of a compose file, as `serve` and `cli` always do; otherwise they are replaced so that
-    /// results can be shared
+    /// Keep the real passwords of a scenario or a compose file, as `serve` and `cli` always do; otherwise they are
+    /// replaced so that results can be shared
     #[arg(long = "keep-passwords")]
     pub(crate) keeps_passwords: bool,
     /// Whether the command keeps the real passwords in any case.
     #[arg(skip)]
     pub(crate) needs_passwords: bool,
+    /// The variables of `--env`, if a program runs in real time beside the scenario.
+    #[arg(skip)]
+    pub(crate) real_time_variables: Option<Vec<String>>,
     /// Whether a program runs inside the simulation, which then also gets the servers without cluster mode.
     #[arg(skip)]
     pub(crate) needs_standalone_servers: bool,

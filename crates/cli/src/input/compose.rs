@@ -46,7 +46,11 @@ fn record_password_uses(command: &mut CliCommand) {
     let common = match command {
         CliCommand::Run(arguments) => &mut arguments.common,
         CliCommand::Explore(arguments) => &mut arguments.common,
-        CliCommand::Test(arguments) => &mut arguments.common,
+        CliCommand::Test(arguments) => {
+            arguments.common.compose.real_time_variables =
+                arguments.real_time.then(|| arguments.program.variables.clone());
+            &mut arguments.common
+        }
         CliCommand::Shrink(arguments) => &mut arguments.common,
         CliCommand::Pin(arguments) => &mut arguments.common,
         CliCommand::Explain(arguments) => &mut arguments.common,

@@ -10,8 +10,8 @@ use crate::exit::CommandError;
 use crate::input::arguments::{
     ComposeFileArguments, ExploreArguments, ProgramArguments, ScenarioArguments, ServerArguments,
 };
-use crate::input::secrets;
 use crate::input::source::{self, ScenarioSource, ShownWarnings};
+use crate::input::{placeholders, secrets};
 use crate::output::terminal::Terminal;
 
 /// The host of the program on the command line, and the id of its entry.
@@ -36,7 +36,7 @@ pub(crate) fn find_source(
     }
     let compose = ComposeFileArguments { needs_standalone_servers: true, ..common.compose.clone() };
     let mut source = source::readable(find()?, &compose, terminal)?;
-    local_cluster::wait_for_compose(&mut source, common, terminal)?;
+    local_cluster::wait_for_compose(&mut source, common, &program.variables, terminal)?;
     if program.default_faults { default_faults::added_to(source, options, terminal) } else { Ok(source) }
 }
 
@@ -107,7 +107,9 @@ pub(crate) fn variant(
             common.set.iter().rposition(|(path, _)| path == "timeline").map_or(0, |index| index + 1);
         let replaced = if position == 0 { entry_on_host(source) } else { None };
         // A variable such as NODE_OPTIONS can run code too.
-        let is_passed = |it: &Variable| it.value.is_none() && program.variables.contains(&it.name);
+        let is_passed = |it: &Variable| {
+            program.variables.contains(&it.name) && (it.value.is_none() || placeholders::has_placeholder(it))
+        };
         has_foreign_variables =
             replaced.as_ref().is_some_and(|(_, variables)| !variables.iter().all(is_passed));
         common.set.splice(position..position, overrides(program, start(source), replaced));
@@ -157,15 +159,19 @@ fn overrides(
     start: Span,
     replaced: Option<(String, Vec<Variable>)>,
 ) -> Vec<(String, String)> {
-    let own =
-        replaced.iter().flat_map(|(_, variables)| variables).map(|it| (it.name.clone(), json!(it.value)));
-    let variables =
-        Value::from_iter(own.chain(program.variables.iter().map(|name| (name.clone(), Value::Null))));
+    let own = replaced.as_ref().map_or(&[][..], |(_, variables)| variables);
+    // The nodes of a saved file have a placeholder, so the program needs it again instead of the real password.
+    let saved = Vec::from_iter(own.iter().filter(|it| placeholders::has_placeholder(it)));
+    let inherited = program.variables.iter().filter(|name| !saved.iter().any(|it| it.name == **name));
+    let own = own.iter().map(|it| (it.name.clone(), json!(it.value)));
+    let variables = Value::from_iter(own.chain(inherited.map(|name| (name.clone(), Value::Null))));
+    let mut words = program.words.clone();
+    placeholders::pass_in_words(&mut words, &placeholders::in_saved_variables(&saved));
     let changes = match replaced {
-        Some((id, _)) => vec![(format!("{id}.exec"), json!(program.words)), (format!("{id}.env"), variables)],
+        Some((id, _)) => vec![(format!("{id}.exec"), json!(words)), (format!("{id}.env"), variables)],
         None => vec![(
             "+".to_owned(),
-            json!({ "id": HOST, "at": start.to_string(), "exec": program.words, "as": HOST, "env": variables }),
+            json!({ "id": HOST, "at": start.to_string(), "exec": words, "as": HOST, "env": variables }),
         )],
     };
     changes.into_iter().map(|(path, value)| (format!("timeline.{path}"), value.to_string())).collect()

@@ -1,18 +1,22 @@
-//! Collects the secrets of the user's programs, and hands them to the filter that all output passes.
+//! Collects the secrets of a command, and hands them to the filter that all output passes.
 //!
-//! They are the values of inherited variables, and the passwords in arguments and in a scenario's `env`. A password that
-//! the simulated nodes have too is none: a saved scenario needs it in its settings anyway.
+//! They are the passwords of its scenarios, the values of the variables that programs inherit, and the passwords in
+//! programs' arguments and `env`. A password that the simulated nodes still have stays in saved scenarios, which need it.
 
 use std::collections::BTreeSet;
 use std::sync::{LazyLock, Mutex, MutexGuard, PoisonError};
 
+use rcsim_protocol::passwords::{
+    Evidence, Passwords, find_in_words, is_distinctive, is_password_name, is_password_setting,
+    is_placeholder, occurrences,
+};
 use rcsim_report::secrets::{ArgumentPassword, MASK, Secrets, outgoing};
 use rcsim_report::shell;
-use rcsim_scenario::passwords::{in_arguments, is_password_setting, names_password};
 use rcsim_scenario::{Scenario, Variable};
 
 use crate::exit::CommandError;
 use crate::input::arguments::ProgramArguments;
+use crate::input::placeholders::Placeholders;
 use crate::input::program_inputs;
 use crate::output::reproduction;
 
@@ -25,19 +29,21 @@ static OWN_WORDS: LazyLock<String> = LazyLock::new(|| {
     format!("{} {outcomes}", rcsim_scenario::schema_text())
 });
 
-static KNOWN: Mutex<Known> = Mutex::new(Known {
-    variables: BTreeSet::new(),
-    passwords: Vec::new(),
-    node_passwords: BTreeSet::new(),
-    scenarios: String::new(),
-});
+static KNOWN: LazyLock<Mutex<Known>> = LazyLock::new(Mutex::default);
 
 /// What the command has learnt so far. A comparison reads several scenarios.
+#[derive(Default)]
 struct Known {
     /// The names of the inherited variables.
     variables: BTreeSet<String>,
     passwords: Vec<ArgumentPassword>,
     node_passwords: BTreeSet<String>,
+    /// The passwords of all scenarios, as they were written.
+    of_scenarios: Passwords,
+    /// Those of them that no longer occur in their scenario.
+    replaced: BTreeSet<String>,
+    /// The placeholders of the last scenario.
+    placeholders: Placeholders,
     /// The text of all scenarios.
     scenarios: String,
 }
@@ -62,6 +68,26 @@ pub(crate) fn in_typed_words() -> Secrets {
     let mut secrets = Secrets::new(Vec::new());
     secrets.add_arguments(passwords_in(&typed_words()));
     secrets
+}
+
+/// Masks the passwords that a scenario had before it got its placeholders, in all later output.
+pub(crate) fn hide_passwords(scenario: &Scenario, passwords: &Passwords, placeholders: Placeholders) {
+    if passwords.values.is_empty() && placeholders.is_empty() {
+        return;
+    }
+    let text = scenario.to_json();
+    let mut known = known();
+    known.of_scenarios.add(passwords);
+    let is_gone = |password: &&String| is_distinctive(password) && occurrences(&text, password).is_empty();
+    known.replaced.extend(placeholders.keys().filter(is_gone).cloned());
+    known.placeholders = placeholders;
+    known.scenarios += &text;
+    outgoing::hide(known.secrets());
+}
+
+/// The placeholders of the scenario that was read last.
+pub(crate) fn placeholders() -> Placeholders {
+    known().placeholders.clone()
 }
 
 /// Masks the secrets of the scenario's programs in all later output.
@@ -101,7 +127,9 @@ pub(crate) fn words_to_give_again(words: &[String]) -> Vec<String> {
 pub(crate) fn in_traces() -> Secrets {
     let mut secrets = outgoing::secrets();
     if !secrets.is_empty() {
-        secrets.add_values(&known().values());
+        let known = known();
+        secrets.add_values(&known.values());
+        secrets.add_passwords(&known.of_scenarios);
     }
     secrets
 }
@@ -111,6 +139,11 @@ impl Known {
         let mut secrets = Secrets::new(self.values());
         let passwords = self.passwords.iter().filter(|it| !self.node_passwords.contains(&it.value));
         secrets.add_arguments(passwords.cloned().collect());
+        self.replaced.iter().for_each(|password| secrets.add_replaced(password));
+        // The others are ordinary words, which the command that repeats a run may show. A report masks them itself.
+        let mut unmistakable = Passwords::default();
+        unmistakable.values.extend(self.of_scenarios.unmistakable().cloned());
+        secrets.add_passwords(&unmistakable);
         let needed_to_repeat = format!("{}\n{}", reproduction::as_typed(), self.scenarios);
         let public = secrets.masked_definition(&needed_to_repeat).into_owned();
         secrets.allow_text(&public);
@@ -164,11 +197,23 @@ fn passwords_of(scenario: &Scenario) -> Vec<ArgumentPassword> {
     passwords
 }
 
+/// A password that is found here is masked in the command that repeats a run, and the user has to put it back. So a guess
+/// does not count: a word such as `auth` may be the name of a test.
 fn passwords_in(words: &[String]) -> Vec<ArgumentPassword> {
-    in_arguments(words)
-        .into_iter()
-        .map(|it| ArgumentPassword { before: it.before, value: it.value })
-        .collect()
+    let mut passwords = Vec::new();
+    for (index, found) in find_in_words(words) {
+        let word = &words[index];
+        let value = &word[found.at.clone()];
+        if found.evidence == Evidence::Guess || is_placeholder(value) {
+            continue;
+        }
+        let in_word = word[..found.at.start].trim_end_matches([' ', '"', '\'']);
+        let before = if in_word.is_empty() { &words[index - 1] } else { in_word };
+        // Its last word is enough, and an earlier one may be another password, which a mask replaces.
+        let before = before.rsplit([' ', '\n', '/', '&', '?']).next().unwrap_or(before);
+        passwords.push(ArgumentPassword { before: before.to_owned(), value: value.to_owned() });
+    }
+    passwords
 }
 
 /// The values of variables such as `API_TOKEN` that the arguments have too. The value of another variable, such as
@@ -176,7 +221,7 @@ fn passwords_in(words: &[String]) -> Vec<ArgumentPassword> {
 fn inherited_passwords_in(words: &[String], variables: &[String]) -> Vec<ArgumentPassword> {
     let is_in_words = |text: &str| words.iter().any(|word| word.contains(text));
     let mut passwords = Vec::new();
-    for name in variables.iter().filter(|name| names_password(name)) {
+    for name in variables.iter().filter(|name| is_password_name(name)) {
         match std::env::var(name) {
             Ok(value) if value.len() >= DISTINCTIVE_LENGTH && is_in_words(&value) => {
                 passwords.push(ArgumentPassword { before: String::new(), value });

@@ -16,6 +16,7 @@ use rcsim_scenario::{
 
 use crate::exit::CommandError;
 use crate::input::arguments::{ComposeFileArguments, ScenarioArguments};
+use crate::input::placeholders::{self, Placeholders};
 use crate::input::{compose, text};
 use crate::library;
 use crate::output::terminal::Terminal;
@@ -53,9 +54,15 @@ pub(crate) struct ImportedFile {
     pub(crate) local_ports: Vec<(String, PublishedPort)>,
     /// When a program of the command line starts.
     pub(crate) program_start: Span,
+    pub(crate) placeholders: Placeholders,
 }
 
 impl ScenarioSource {
+    /// Whether it is built into the command.
+    pub(crate) fn is_embedded(&self) -> bool {
+        library::find(&self.name).is_some_and(|embedded| embedded.text == self.text)
+    }
+
     /// The file that it is from, if there is one.
     pub(crate) fn file(&self) -> Option<String> {
         Path::new(&self.name).is_file().then(|| self.name.clone())
@@ -281,6 +288,8 @@ pub(crate) fn with_programs(
     let mut scenario = scenario.ok_or(CommandError::AlreadyPrinted)?;
     apply_switches(&mut scenario, arguments);
     rcsim_runner::Steering::check(&scenario).map_err(CommandError::Message)?;
+    let vocabulary = &Vocabulary { has_binaries: source.has_binaries, ..*vocabulary };
+    placeholders::apply(&mut scenario, source, arguments, vocabulary, shown, terminal)?;
     crate::input::secrets::hide(&scenario);
     let seed = arguments.seed.or(scenario.seed).unwrap_or(DEFAULT_SEED);
     Ok((scenario, seed))

@@ -91,6 +91,7 @@ mod output_kinds;
 mod overwriting;
 #[cfg(unix)]
 mod pages;
+mod passwords;
 #[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
 mod program_reports;
 #[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]

@@ -9,7 +9,6 @@ fn an_option_without_effect_gets_one_warning() {
         ("explore my.json --seeds 1 --depth 2 --out part", "--depth"),
         ("explore --resume part --seed 7", "--seed"),
         ("run my.json --create", "--create"),
-        ("plan my.json --keep-passwords", "--keep-passwords"),
         ("compare my.json --seeds 1 --vary hz=5,10 --profile a", "--profile"),
         ("compare my.json --seeds 1 --vary seed=1,2", "--vary seed"),
         ("test-client --list --html page", "--html"),

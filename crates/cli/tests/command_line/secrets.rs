@@ -63,7 +63,7 @@ fn draw_secret(random: &mut ChaCha8Rng, alphabet: &str) -> String {
 }
 
 /// The contents of all files below a folder, each after its name. The data of a page are unpacked.
-fn contents(folder: &Path) -> Vec<(PathBuf, String)> {
+pub(crate) fn contents(folder: &Path) -> Vec<(PathBuf, String)> {
     let mut all = Vec::new();
     for path in fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()) {
         if path.is_dir() {

@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 
+use rcsim_protocol::passwords::Passwords;
 use rcsim_protocol::{Epoch, NodeIx, Slot};
 
 use crate::record::Place;
@@ -24,6 +25,8 @@ pub struct Circumstances {
     pub awaited_requests: Vec<(String, String, u32)>,
     /// The names of the variables that programs inherit. Reports mask their values.
     pub inherited_variables: Vec<String>,
+    /// The passwords of the scenario. Reports mask them.
+    pub passwords: Passwords,
     /// The bytes that all nodes have sent on the cluster bus, without the headers of TCP and IP.
     pub bus_bytes: u64,
     /// The current epoch of each node at the end, by place; `None` if it has no process.

@@ -8,18 +8,6 @@ use std::fmt::Write as _;
 use std::ops::Range;
 use std::string::FromUtf8Error;
 
-/// The settings whose value is a password.
-pub const PASSWORD_SETTINGS: [&str; 6] = [
-    "requirepass",
-    "masterauth",
-    "primaryauth",
-    "tls-key-file-pass",
-    "tls-client-key-file-pass",
-    "sentinel-pass",
-];
-/// The options of redis-cli whose value is a password.
-pub const PASSWORD_OPTIONS: [&str; 4] = ["-a", "--pass", "--cluster-from-pass", "--cluster-to-pass"];
-
 /// A quote is open at the end of the line, or something follows a closing quote immediately.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct UnbalancedQuotes;

@@ -24,6 +24,7 @@
 //! | [`key_hash`] | a hash of keys that never changes |
 //! | [`resp`] | the encoding of commands and replies, in both versions of RESP |
 //! | [`version`] | the versions of Redis and Valkey that a node can be, and what differs between them |
+//! | [`passwords`] | finds passwords in texts and commands |
 //! | [`sort`] | sorting with little machine code |
 //! | [`phrases`] | counts and lists in English sentences |
 
@@ -41,6 +42,7 @@ pub mod key_hash;
 pub mod node_id;
 pub mod nodes_conf;
 pub mod offset;
+pub mod passwords;
 pub mod phrases;
 pub mod registry;
 pub mod reply;

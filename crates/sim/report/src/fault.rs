@@ -2,9 +2,9 @@
 
 use rcsim_observe::summary::Names;
 use rcsim_observe::{ActionKind, ActionSubject, FaultExecution, FaultLedger, Summary};
+use rcsim_protocol::passwords::without_passwords;
 use rcsim_protocol::phrases::enumerated;
 
-use crate::passwords::without_passwords;
 use crate::sentence::{Interest, Sentence, Symbol, WhyKind, say};
 
 /// Maximum length of a command line in a story, in characters.

@@ -7,6 +7,7 @@
 use rcsim_observe::outcome::Examined;
 use rcsim_observe::summary::{ExpectationResult, Failover, Millis, NodeSummary, ProgramRun};
 use rcsim_observe::{BinaryReport, FaultLedger, Finding, Names, Summary};
+use rcsim_protocol::passwords::without_passwords;
 use serde_json::{Value, json};
 
 use crate::attributions::attributions_json;
@@ -14,7 +15,6 @@ use crate::client_failures;
 use crate::ending;
 use crate::history;
 use crate::losses;
-use crate::passwords::without_passwords;
 use crate::secrets::{Secrets, mask_json};
 use crate::time::millis_json;
 use crate::unjudged::outcomes_json;

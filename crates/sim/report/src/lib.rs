@@ -91,7 +91,6 @@ pub mod narration;
 pub mod ndjson;
 mod outline;
 pub mod paint;
-pub mod passwords;
 mod programs;
 pub mod reason_text;
 pub mod repairs;

@@ -4,11 +4,11 @@ use rcsim_observe::program_failure::without_colours;
 use rcsim_observe::request::CUT_MARK;
 use rcsim_observe::summary::ProgramRun;
 use rcsim_observe::{Summary, Verdict};
+use rcsim_protocol::passwords::without_passwords;
 use rcsim_protocol::phrases::counted;
 
 use crate::brief::SCREEN_WIDTH;
 use crate::paint::{Paint, Style};
-use crate::passwords::without_passwords;
 use crate::sentence::Interest;
 use crate::time::{second_digits, stamp};
 

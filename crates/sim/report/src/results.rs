@@ -2,12 +2,12 @@
 
 use rcsim_observe::summary::{Millis, ProgramRun};
 use rcsim_observe::{BinaryReport, Summary};
+use rcsim_protocol::passwords::without_passwords;
 use serde_json::{Value, json};
 
 use crate::attributions::{cause_line, exemption_lines};
 use crate::binaries;
 use crate::losses;
-use crate::passwords::without_passwords;
 use crate::programs::{LINES_AT_EACH_END, printed};
 use crate::similar_findings::{SimilarFindings, similar_findings};
 use crate::time::{millis_json, second_digits};

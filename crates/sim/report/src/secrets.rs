@@ -1,5 +1,5 @@
-//! Keeps secrets out of reports, pages and traces: the values that a user's program has inherited, and the passwords in
-//! its arguments and in URLs.
+//! Keeps secrets out of reports, pages and traces: the passwords of a scenario, the values that a user's program has
+//! inherited, and the passwords in its arguments and in URLs.
 //!
 //! Servers, test runners and reports all shorten what they quote, each in its own way. So a secret is recognised by its
 //! pieces, and not only as a whole.
@@ -7,8 +7,8 @@
 //! Code that rewrites or stores a program's text masks it first, with [`Secrets::of`] its run. Whatever that has missed
 //! is caught by [`outgoing`], through which all output of the command passes.
 
+mod arguments;
 pub mod outgoing;
-mod passwords;
 mod pieces;
 
 use std::borrow::Cow;
@@ -18,13 +18,13 @@ use rcsim_observe::Summary;
 use rcsim_observe::request::CUT_MARK;
 use rcsim_protocol::SharedSort;
 use rcsim_protocol::arguments::percent_decoded;
+pub use rcsim_protocol::passwords::MASK;
+use rcsim_protocol::passwords::{Evidence, Passwords, find, is_placeholder};
 use serde_json::Value;
 
-pub use passwords::ArgumentPassword;
+pub use arguments::ArgumentPassword;
 use pieces::{PIECE_LENGTH, Pieces};
 
-/// Stands for a credential in a text.
-pub const MASK: &str = "***";
 /// A shorter value, or end of one, is not masked in a request: `DEBUG=1` must not hide every 1. In bytes.
 const SHORTEST_MASKED: usize = 4;
 /// What stands for the part of a quotation that was left out: our own mark, and that of test runners.
@@ -37,6 +37,8 @@ pub struct Secrets {
     values: Vec<Vec<u8>>,
     pieces: Pieces,
     arguments: Vec<ArgumentPassword>,
+    /// The passwords of the scenario. They stay in its definition, which needs them.
+    passwords: Passwords,
     /// The passwords that may stay in a URL; `None` if URLs are not searched.
     public_passwords: Option<Vec<String>>,
 }
@@ -62,7 +64,19 @@ impl Secrets {
         let values = run.circumstances.inherited_variables.iter().filter_map(std::env::var_os);
         let mut secrets = outgoing::secrets();
         secrets.add_values(&Vec::from_iter(values.map(|it| it.into_encoded_bytes())));
+        secrets.add_passwords(&run.circumstances.passwords);
         secrets
+    }
+
+    /// Adds the passwords of a scenario.
+    pub fn add_passwords(&mut self, passwords: &Passwords) {
+        self.passwords.add(passwords);
+    }
+
+    /// Adds a password that a placeholder has replaced. No scenario needs it any more, so it is also masked in stored
+    /// commands.
+    pub fn add_replaced(&mut self, password: &str) {
+        self.arguments.push(ArgumentPassword { before: String::new(), value: password.to_owned() });
     }
 
     /// Adds the passwords in a program's arguments.
@@ -85,8 +99,8 @@ impl Secrets {
     pub fn allow_text(&mut self, public: &str) {
         self.values.retain(|value| !contains(public.as_bytes(), value) || value.len() < PIECE_LENGTH);
         self.allow_words(public);
-        let in_urls = passwords::in_urls(public).into_iter().map(|at| public[at].to_owned());
-        self.public_passwords.get_or_insert_default().extend(in_urls);
+        let of_urls = in_urls(public).into_iter().map(|at| public[at].to_owned());
+        self.public_passwords.get_or_insert_default().extend(of_urls);
     }
 
     /// Stops taking the words of this text for pieces of a secret. Whole values stay hidden.
@@ -96,7 +110,10 @@ impl Secrets {
 
     /// Whether there is nothing to hide.
     pub fn is_empty(&self) -> bool {
-        self.values.is_empty() && self.arguments.is_empty() && self.public_passwords.is_none()
+        self.values.is_empty()
+            && self.arguments.is_empty()
+            && self.passwords.values.is_empty()
+            && self.public_passwords.is_none()
     }
 
     /// Whether any secret is long enough to be recognised by its pieces.
@@ -134,7 +151,8 @@ impl Secrets {
     /// where they are a whole string of RESP.
     pub fn hide(&self, message: &mut [u8]) {
         let mut places = self.places_in_bytes(message);
-        for value in self.values.iter().filter(|value| value.len() < PIECE_LENGTH) {
+        let short = self.values.iter().map(Vec::as_slice).filter(|value| value.len() < PIECE_LENGTH);
+        for value in short.chain(self.passwords.values.iter().map(String::as_bytes)) {
             let head = format!("${}\r\n", value.len());
             let string = [head.as_bytes(), value].concat();
             places.extend(occurrences(message, &string).map(|at| at.start + head.len()..at.end));
@@ -203,9 +221,10 @@ impl Secrets {
 
     fn places_of_passwords(&self, text: &str) -> Vec<Range<usize>> {
         let mut places = Vec::from_iter(self.arguments.iter().flat_map(|password| password.places_in(text)));
+        places.extend(self.passwords.places(text));
         if let Some(public) = &self.public_passwords {
             let is_secret = |at: &Range<usize>| !public.iter().any(|it| *it == text[at.clone()]);
-            places.extend(passwords::in_urls(text).into_iter().filter(is_secret));
+            places.extend(in_urls(text).into_iter().filter(is_secret));
         }
         places
     }
@@ -226,12 +245,23 @@ pub fn mask_json(value: &mut Value, secrets: &Secrets) {
     }
 }
 
+/// The password of each URL in a text, unless it is a placeholder or a mask.
+fn in_urls(text: &str) -> Vec<Range<usize>> {
+    // Nearly all output has no URL, and this test is much faster than the scanner.
+    if !text.contains("://") {
+        return Vec::new();
+    }
+    let is_secret = |value: &str| !is_placeholder(value) && !value.chars().all(|it| it == '*');
+    let found = find(text).into_iter().filter(|it| it.evidence == Evidence::Url && is_secret(&it.value));
+    found.map(|it| it.at).collect()
+}
+
 /// The ways in which a value may be written.
 fn spellings(value: &[u8]) -> Vec<Vec<u8>> {
     let mut all = vec![value.to_vec()];
     let text = String::from_utf8_lossy(value);
     // A client sends only the password of a URL, and decodes it first.
-    for at in passwords::in_urls(&text) {
+    for at in in_urls(&text) {
         all.push(percent_decoded(&text[at]).into_bytes());
     }
     if value.len() >= PIECE_LENGTH {
@@ -254,12 +284,7 @@ fn with_masks(text: &str, mut places: Vec<Range<usize>>) -> Cow<'_, str> {
     }
     // A piece may begin or end inside a character.
     for place in &mut places {
-        while !text.is_char_boundary(place.start) {
-            place.start -= 1;
-        }
-        while !text.is_char_boundary(place.end) {
-            place.end += 1;
-        }
+        *place = text.floor_char_boundary(place.start)..text.ceil_char_boundary(place.end);
     }
     Cow::Owned(String::from_utf8(replaced(text.as_bytes(), places)).expect("whole characters were replaced"))
 }

@@ -6,11 +6,11 @@ use rcsim_observe::reason::Arrival;
 use rcsim_observe::summary::ProgramRun;
 use rcsim_observe::{ActionKind, Event, EventKind, Finding, Record, Summary};
 use rcsim_protocol::SharedSort;
+use rcsim_protocol::passwords::without_passwords;
 
 use crate::fitted::{fitted, wrap};
 use crate::narration::{StoryLine, finding_line, narrate};
 use crate::paint::{Paint, Style};
-use crate::passwords::without_passwords;
 use crate::programs::{LINES_AT_EACH_END, shortened};
 use crate::sentence::{Interest, Symbol, WhyKind};
 use crate::tellers::Tellers;

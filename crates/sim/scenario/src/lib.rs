@@ -20,7 +20,7 @@
 //! | `rules` | names of the rules that are switched off |
 //! | `typed` | parses actions that users type, such as `crash n1` |
 //! | `diagnostic`, `code` | errors and warnings, and their output |
-//! | [`passwords`] | recognises passwords in files and in a program's arguments, and hides them in diagnostics |
+//! | [`passwords`] | collects a scenario's passwords, and hides them in diagnostics |
 //! | [`checksum`] | tells a saved scenario from an edited one |
 //! | `cli_call`, `absent_servers` | the redis-cli calls of an imported script, and the answers of servers that are not simulated |
 //! | `schema`, `reference` | the JSON Schema and the tables of the documentation, from the same table |

@@ -1,76 +1,16 @@
-//! Recognises passwords in the user's files, and hides them in messages.
-//!
-//! A *distinctive* password is recognised wherever it appears. Others, such as `redis` or `1`, are ordinary words as well,
-//! so they count only where the words before them make them a password. That includes a word which the files also use as
-//! a name: stars in `image: postgres:16` would give the password away.
-
-mod arguments;
-mod scan;
+//! Collects the passwords of a scenario, and hides those of a file in its diagnostics.
 
 use std::collections::BTreeSet;
-use std::ops::Range;
+use std::sync::LazyLock;
 
-use rcsim_protocol::Gather;
-use rcsim_protocol::arguments::{PASSWORD_SETTINGS, percent_decoded};
+use rcsim_protocol::passwords::{
+    Found, Passwords, find_in_words, is_distinctive, is_password_setting, is_placeholder, looks_generated,
+};
 
-use crate::Diagnostics;
-pub use arguments::{Argument, in_arguments, names_password};
-pub use scan::{Found, is_password_name, scan};
+use crate::{Action, Diagnostics, Scenario};
 
-/// Words that are popular as passwords, and that scripts, replies and messages also contain.
-const ORDINARY: [&str; 35] = [
-    "valkey",
-    "cluster",
-    "master",
-    "primary",
-    "replica",
-    "password",
-    "default",
-    "localhost",
-    "server",
-    "create",
-    "docker",
-    "compose",
-    "bitnami",
-    "secret",
-    "secrets",
-    "config",
-    "connected",
-    "failed",
-    "myself",
-    "requirepass",
-    "masterauth",
-    "redis-cli",
-    "redis-server",
-    "redis-cluster",
-    "valkey-cli",
-    "valkey-cluster",
-    "service",
-    "services",
-    "script",
-    "program",
-    "command",
-    "container",
-    "address",
-    "simulated",
-    "simulation",
-];
-/// The length from which a password can be distinctive.
-const DISTINCTIVE: usize = 6;
-/// Maximum number of passwords that are searched for in every position of a text.
-const MOST_SEARCHED: usize = 64;
-/// Longer passwords are found only as they are: the search for other spellings takes time for each letter.
-const LONGEST_RESPELT: usize = 128;
-
-/// Whether the value of this setting is a password.
-pub fn is_password_setting(name: &str) -> bool {
-    PASSWORD_SETTINGS.iter().any(|setting| setting.eq_ignore_ascii_case(name))
-}
-
-/// Whether a text that equals this password is most likely the password.
-pub fn is_distinctive(password: &str) -> bool {
-    password.len() >= DISTINCTIVE && !ORDINARY.contains(&password.to_ascii_lowercase().as_str())
-}
+/// The keys, words and settings that a scenario can have.
+static OWN_WORDS: LazyLock<String> = LazyLock::new(|| crate::schema_text().to_ascii_lowercase());
 
 /// Puts stars in place of passwords, in messages and source lines. The passwords, which are returned, are those of the
 /// sources and of `more` texts.
@@ -81,137 +21,93 @@ pub fn hide(diagnostics: &mut Diagnostics, more: &[String]) -> Passwords {
     passwords
 }
 
-/// The passwords of some texts.
-pub struct Passwords {
-    /// The passwords themselves.
-    pub values: BTreeSet<String>,
-    /// The passwords that are also words in a name of the texts.
-    pub words: BTreeSet<String>,
-    /// The variables that are used as passwords.
-    variables: BTreeSet<String>,
-}
-
-impl Passwords {
-    /// The passwords in these texts. Comment lines do not count: those of redis.conf talk about passwords.
-    pub fn of<'t>(texts: impl Iterator<Item = &'t str>) -> Passwords {
-        let lines = texts.flat_map(str::lines).filter(|line| !line.trim_start().starts_with('#'));
-        let all = lines.collect::<Vec<_>>().join("\n");
-        let mut variables = BTreeSet::new();
-        let values: BTreeSet<String> =
-            scan(&all, &mut variables).into_iter().map(|found| found.value).gather();
-        let names =
-            all.lines().take_while(|_| !values.is_empty()).flat_map(names_in).collect::<Vec<_>>().join("\n");
-        let is_word =
-            |value: &&String| value.bytes().all(|byte| byte.is_ascii_alphabetic() || b"-_".contains(&byte));
-        let searched = values.iter().filter(|value| is_distinctive(value)).take(MOST_SEARCHED);
-        let words = searched.filter(is_word).filter(|value| names.contains(*value)).cloned().gather();
-        Passwords { values, words, variables }
-    }
-
-    /// The text with a star for each byte of a password, so that positions in it stay valid.
-    pub fn starred(&self, text: &str) -> String {
-        let mut bytes = text.as_bytes().to_vec();
-        for at in self.positions(text) {
-            bytes[at].iter_mut().filter(|byte| **byte != b'\n').for_each(|byte| *byte = b'*');
-        }
-        String::from_utf8_lossy(&bytes).into_owned()
-    }
-
-    /// Whether this is a password, also at the end of a quotation, which a message may have cut short.
-    fn is_known(&self, value: &str) -> bool {
-        let quoted = value.split('"').next().unwrap_or(value);
-        let beginning =
-            quoted.strip_suffix("...").or(quoted.strip_suffix('…')).filter(|text| !text.is_empty());
-        let is_cut =
-            |text: &str| self.values.range(text.to_owned()..).next().is_some_and(|it| it.starts_with(text));
-        self.values.contains(value) || self.values.contains(quoted) || beginning.is_some_and(is_cut)
-    }
-
-    fn positions(&self, text: &str) -> Vec<Range<usize>> {
-        if self.values.is_empty() {
-            return Vec::new();
-        }
-        let named =
-            scan(text, &mut self.variables.clone()).into_iter().filter(|found| self.is_known(&found.value));
-        let distinctive = self.values.iter().filter(|value| is_distinctive(value)).take(MOST_SEARCHED);
-        let distinctive = distinctive.filter(|value| !self.words.contains(*value));
-        let anywhere = distinctive.flat_map(|value| occurrences(text, value)).map(|occurrence| occurrence.at);
-        named.map(|found| found.at).chain(anywhere).collect()
-    }
-}
-
-/// The names in a line of YAML or of an env file: its key, and its value if that names an image, a host, a user or a
-/// database.
-fn names_in(line: &str) -> impl Iterator<Item = &str> {
-    const NAMING: [&str; 8] = ["image", "name", "hostname", "host", "user", "username", "db", "database"];
-    let is_made_of =
-        |text: &str, signs: &str| text.chars().all(|it| it.is_ascii_alphanumeric() || signs.contains(it));
-    let line = line.trim_start_matches([' ', '-', '"', '\'']);
-    let (key, rest) = line.split_at(line.find([':', '=']).unwrap_or(0));
-    let value = rest.get(1..).unwrap_or_default().trim().trim_matches(['"', '\'']);
-    // The line `secret=` may be all of a file with a password.
-    let is_key = (rest == ":" || rest.starts_with(": ")) && is_made_of(key, "_-.");
-    let kind = key.rsplit('_').next().unwrap_or_default().to_ascii_lowercase();
-    // A user with a colon may include the password.
-    let is_name =
-        NAMING.contains(&kind.as_str()) && is_made_of(value, if kind == "image" { "_-./:" } else { "_-." });
-    is_key.then_some(key).into_iter().chain(is_name.then_some(value))
-}
-
-/// A password as a text spells it.
-#[derive(Clone, Debug)]
-pub struct Occurrence {
-    /// Its position in the text.
-    pub at: Range<usize>,
-    /// The quotes inside it, which must stay if it is replaced.
-    pub quotes: String,
-}
-
-/// The occurrences of a password, also with quotes and backslashes between its letters, or encoded as in a URL.
-pub fn occurrences(text: &str, password: &str) -> Vec<Occurrence> {
-    if password.len() > LONGEST_RESPELT {
-        let exact = |(start, _)| Occurrence { at: start..start + password.len(), quotes: String::new() };
-        return text.match_indices(password).map(exact).collect();
-    }
-    let mut all = Vec::new();
-    let mut end = 0;
-    let first = password.chars().next();
-    for (start, _) in text.match_indices(|letter| Some(letter) == first || letter == '%') {
-        if let Some(occurrence) = (start >= end).then(|| occurrence_at(text, start, password)).flatten() {
-            end = occurrence.at.end;
-            all.push(occurrence);
-        }
-    }
-    all
-}
-
-fn occurrence_at(text: &str, start: usize, password: &str) -> Option<Occurrence> {
-    /// Three levels of quoting put at most this many signs between two letters.
-    const MOST_SIGNS: usize = 16;
-    let mut rest = &text[start..];
-    let mut quotes = String::new();
-    for letter in password.chars() {
-        let encoded = |rest: &str| {
-            rest.get(..3)
-                .is_some_and(|code| code.starts_with('%') && percent_decoded(code).starts_with(letter))
-        };
-        let mut signs = 0;
-        rest = loop {
-            match rest.strip_prefix(letter) {
-                _ if letter != '%' && encoded(rest)
-                    || letter == '%' && rest.starts_with("%25") && !password.contains("%25") =>
-                {
-                    break &rest[3..];
-                }
-                Some(after) => break after,
-                None => {
-                    let sign =
-                        rest.chars().next().filter(|sign| "\\'\"".contains(*sign) && signs < MOST_SIGNS)?;
-                    quotes.extend((sign != '\\').then_some(sign));
-                    (rest, signs) = (&rest[1..], signs + 1);
-                }
+impl Scenario {
+    /// The passwords of its settings, clients, commands and scripts. The arguments of `exec` are not searched, because
+    /// they belong to a real program.
+    pub fn passwords(&self) -> Passwords {
+        let mut search = Search::default();
+        let of_nodes = self.cluster.nodes.iter().flat_map(|node| &node.settings);
+        for (name, value) in self.cluster.settings.iter().chain(of_nodes) {
+            if is_password_setting(name) {
+                search.add_sure(value);
+            } else if name == "user" {
+                search.add_text(&format!("user {value}"));
             }
-        };
+        }
+        for password in self.clients.iter().filter_map(|client| client.password.as_ref()) {
+            search.add_sure(password);
+        }
+        for entry in &self.timeline {
+            search.add_action(&entry.action);
+        }
+        let Search { mut passwords, sure } = search;
+        passwords.values.retain(|value| !value.is_empty() && !is_placeholder(value));
+        let is_word = |value: &&String| !sure.contains(*value) || self.has_other_use_for(value);
+        passwords.words = passwords.values.iter().filter(is_word).cloned().collect();
+        passwords
     }
-    Some(Occurrence { at: start..text.len() - rest.len(), quotes })
+
+    /// Whether a password is also part of a name or of one of our own words, such as `failover`.
+    fn has_other_use_for(&self, password: &str) -> bool {
+        // A number may also be a size or a value that a command increments.
+        if !is_distinctive(password) || password.bytes().all(|byte| byte.is_ascii_digit()) {
+            return true;
+        }
+        let is_wordlike = password.bytes().all(|byte| byte.is_ascii_alphabetic() || byte == b'-');
+        let names = self.node_names().into_iter().chain(self.client_names());
+        names.chain([self.cluster.version.to_string()]).any(|name| name.contains(password))
+            || is_wordlike && OWN_WORDS.contains(&password.to_ascii_lowercase())
+    }
+}
+
+#[derive(Default)]
+struct Search {
+    passwords: Passwords,
+    /// The values that are certainly passwords. The others are hidden only where they were found.
+    sure: BTreeSet<String>,
+}
+
+impl Search {
+    fn add_action(&mut self, action: &Action) {
+        match action {
+            Action::Command { argv, .. } => {
+                self.add_words(&Vec::from_iter(argv.iter().map(ToString::to_string)));
+            }
+            Action::Cli { line, typed, .. } => {
+                self.add_line(&format!("redis-cli {line}"));
+                typed.iter().for_each(|line| self.add_line(line));
+            }
+            Action::Session(session) => session.lines.iter().for_each(|line| self.add_line(line)),
+            Action::Script { script, .. } => self.add_text(&script.to_string()),
+            _ => {}
+        }
+    }
+
+    fn add_line(&mut self, line: &str) {
+        match shell_words::split(line) {
+            Ok(words) => self.add_words(&words),
+            Err(_) => self.add_text(line),
+        }
+    }
+
+    fn add_words(&mut self, words: &[String]) {
+        find_in_words(words).into_iter().for_each(|(_, found)| self.add(found));
+    }
+
+    fn add_text(&mut self, text: &str) {
+        self.passwords.add_text(text).into_iter().for_each(|found| self.add(found));
+    }
+
+    fn add(&mut self, found: Found) {
+        if found.evidence.is_sure() || looks_generated(&found.value) {
+            self.add_sure(&found.value);
+        } else {
+            self.passwords.values.insert(found.value);
+        }
+    }
+
+    fn add_sure(&mut self, password: &str) {
+        self.passwords.values.insert(password.to_owned());
+        self.sure.insert(password.to_owned());
+    }
 }

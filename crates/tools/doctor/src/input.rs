@@ -14,6 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use rcsim_protocol::NodeId;
+use rcsim_protocol::passwords::may_have_password;
 use rcsim_protocol::phrases::{agreeing, counted};
 use rcsim_report::escape::in_line;
 use thiserror::Error;
@@ -223,8 +224,8 @@ fn unused_lines(name: &str, lines: &[Line]) -> Vec<String> {
     let quote = |line: &&Line| {
         let text: String = line.text.trim().chars().take(QUOTED_WIDTH).collect();
         // A pasted command may have a password among its options.
-        match text.contains("-cli") || text.to_ascii_lowercase().contains("auth") {
-            true => format!("line {} of {name} was not used: it is a command", line.number),
+        match may_have_password(&line.text) {
+            true => format!("line {} of {name} was not used; it may have a password", line.number),
             false => format!("line {} of {name} was not used: {}", line.number, in_line(&text)),
         }
     };

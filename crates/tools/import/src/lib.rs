@@ -7,7 +7,7 @@
 //! | [`compose`] | converts Docker Compose files and redis.conf |
 //! | [`fuzzer`] | converts scenario files of valkey-fuzzer |
 //! | `yaml` | parses YAML to the same tree with positions as a JSON scenario |
-//! | `passwords` | finds passwords in imported files; replaces them in scenarios and hides them in messages |
+//! | `passwords` | replaces the passwords of imported and other scenarios by placeholders |
 //!
 //! This crate opens no files and uses no random numbers: it converts text to a scenario or to diagnostics.
 
@@ -15,6 +15,8 @@ pub mod compose;
 pub mod fuzzer;
 mod passwords;
 mod yaml;
+
+pub use passwords::renaming::rename_passwords;
 
 // These tests share the binary of the unit tests. They are in `tests/` because they read files, which no code in `src/` may.
 #[cfg(test)]

@@ -175,7 +175,11 @@ impl Recording {
         [&mut told, &mut why].into_iter().for_each(|it| rcsim_report::secrets::mask_json(it, &secrets));
         outgoing::json(&mut packets);
         outgoing::json(&mut start["recorded"]);
-        let start = outgoing::json_definition(start);
+        let mut start = outgoing::json_definition(start);
+        // The nodes keep a password that a program needs, but the lab cannot run a program anyway.
+        if run.of.scenario.runs_programs() {
+            rcsim_report::secrets::mask_json(&mut start["scenario"], &secrets);
+        }
         let data = object_of([("start", start), ("why", why), ("packets", packets), ("run", told)]);
         let engine = include_str!("../page/recorded.js");
         page::one_file(&[("engine.js", engine)], &[("run", &to_bytes(&data))], Packing::Quick)

@@ -19,7 +19,7 @@ use crate::commands::serve;
 use crate::exit::{CommandError, Exit};
 use crate::input::arguments::{ProgramArguments, TestArguments};
 use crate::input::source::ScenarioSource;
-use crate::input::{program_inputs, secrets, source};
+use crate::input::{placeholders, program_inputs, secrets, source};
 use crate::output::terminal::Terminal;
 use crate::stopwatch::Stopwatch;
 use crate::{file_limit, interrupt};
@@ -87,9 +87,18 @@ impl<'a> RealTime<'a> {
 
     /// Serves the command until it ends, or has had `limit_ms`.
     fn serve(&self, gateway: &mut Gateway, limit_ms: u64, go_on: GoOn<'_>) -> Result<ProgramRun, String> {
-        let words = &self.arguments.program.words;
+        let program = &self.arguments.program;
+        let replaced = secrets::placeholders();
+        let mut words = program.words.clone();
+        placeholders::pass_in_words(&mut words, &replaced);
         let nodes = Vec::from_iter(gateway.node_addresses().iter().map(|(_, address)| address.to_string()));
-        let started = ChildProcess::start_with(&words[0], &words[1..], &[("RCSIM_NODES", &nodes.join(","))]);
+        let mut variables = vec![("RCSIM_NODES", nodes.join(","))];
+        for name in &program.variables {
+            variables
+                .extend(placeholders::value_for_program(name, &replaced).map(|value| (name.as_str(), value)));
+        }
+        let variables = Vec::from_iter(variables.iter().map(|(name, value)| (*name, value.as_str())));
+        let started = ChildProcess::start_with(&words[0], &words[1..], &variables);
         let (mut child, pipes) = started.map_err(|error| format!("cannot start {}: {error}", words[0]))?;
         let (sender, printed) = mpsc::channel();
         let watch = Stopwatch::start();
@@ -113,7 +122,7 @@ impl<'a> RealTime<'a> {
         );
         let _ =
             self.calm_ms.compare_exchange(0, watch.millis() as u64 + 1, Ordering::Relaxed, Ordering::Relaxed);
-        let line = rcsim_report::shell::command(words);
+        let line = rcsim_report::shell::command(&words);
         Ok(ProgramRun { id: "app".to_owned(), terminal: String::new(), line, started_ns, ended, output })
     }
 }

@@ -10,7 +10,7 @@ const COMPOSE: &str = "Compose";
 
 /// Each heading with the long names of its options, both in the order of the help.
 const HEADINGS: [(&str, &[&str]); 10] = [
-    ("Scenario", &["set", "until", "swarm", "without"]),
+    ("Scenario", &["set", "until", "swarm", "without", "keep-passwords"]),
     ("Output", &["format", "out", "force", "html", "trace", "history", "requests"]),
     ("Verdict", &["known-weaknesses", "require-judged", "twice"]),
     (PROGRAM, &["port", "env", "keep-files", "default-faults", "allow-exec"]),
@@ -18,7 +18,7 @@ const HEADINGS: [(&str, &[&str]); 10] = [
     ("Testing a patch", &["baseline", "require-same", "fail-fast", "shrink-runs", "patch"]),
     ("Long sweeps", &["resume", "resume-if-same", "shard"]),
     ("Exhaustive search", &["exhaustive", "depth", "runs"]),
-    (COMPOSE, &["file", "profile", "create", "cluster", "keep-passwords"]),
+    (COMPOSE, &["file", "profile", "create", "cluster"]),
     ("Global", &["verbose", "quiet", "color", "help"]),
 ];
 

@@ -8,6 +8,7 @@ use rcsim_scenario::{Cluster, NodeOverride, Scenario, Span, StandaloneRole};
 
 use crate::exit::CommandError;
 use crate::input::arguments::ScenarioArguments;
+use crate::input::placeholders::is_passed;
 use crate::input::source::{self, ScenarioSource};
 use crate::output::terminal::Terminal;
 
@@ -88,6 +89,7 @@ pub(super) fn publish_ports(scenario: &mut Scenario, source: &ScenarioSource) {
 pub(super) fn wait_for_compose(
     source: &mut ScenarioSource,
     common: &ScenarioArguments,
+    variables: &[String],
     terminal: &Terminal,
 ) -> Result<(), CommandError> {
     let alone = source::diagnosed(source, &rcsim_runner::vocabulary(), &[]).0;
@@ -97,7 +99,13 @@ pub(super) fn wait_for_compose(
     let name = &source.name;
     let cluster = &alone.cluster;
     if !common.compose.has_real_passwords() {
-        check_passwords(name, cluster, terminal)?;
+        let passed = imported.placeholders.iter().filter(|(password, _)| is_passed(variables, password));
+        check_passwords(
+            name,
+            cluster,
+            &Vec::from_iter(passed.map(|(_, placeholder)| placeholder)),
+            terminal,
+        )?;
     }
     let run = rcsim_runner::run(&alone, &Options { keep: Keep::Story, ..Options::seeded(1) });
     if !run.nodes.iter().any(|node| node.state == ClusterState::Ok) {
@@ -121,12 +129,21 @@ pub(super) fn wait_for_compose(
     Ok(())
 }
 
-/// Refuses a file whose servers have a placeholder for their password. A standalone server beside them may be unused.
-fn check_passwords(file: &str, cluster: &Cluster, terminal: &Terminal) -> Result<(), CommandError> {
-    let advice = "add --keep-passwords, which also leaves them in saved files";
+/// Refuses a file whose servers have a placeholder for their password, unless it is among those that are `passed` to the
+/// program. A standalone server beside them may be unused.
+fn check_passwords(
+    file: &str,
+    cluster: &Cluster,
+    passed: &[&String],
+    terminal: &Terminal,
+) -> Result<(), CommandError> {
+    let advice = "give the program its password in a variable, with --env NAME, or add --keep-passwords, which also \
+                  leaves them in saved files";
     for node in &cluster.nodes {
         let mut settings = cluster.settings.iter().chain(&node.settings);
-        if !settings.any(|(name, value)| name == "requirepass" && !value.is_empty()) {
+        if !settings
+            .any(|(name, value)| name == "requirepass" && !value.is_empty() && !passed.contains(&value))
+        {
             continue;
         }
         let cause = format!("the passwords of {file} become placeholders");

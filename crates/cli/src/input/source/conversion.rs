@@ -49,8 +49,6 @@ pub(super) fn warn_of_compose_options(
         ("profile", !arguments.profile.is_empty()),
         ("create", arguments.create),
         ("cluster", arguments.cluster.is_some()),
-        // The passwords of a valkey-fuzzer file are replaced too.
-        ("keep-passwords", arguments.keeps_passwords && source.imported.is_none()),
     ];
     for (option, _) in options.iter().filter(|(_, is_given)| *is_given) {
         terminal
@@ -110,6 +108,7 @@ fn scenario_text(
         conditions: imported.conditions,
         is_compose,
         local_ports: imported.local_ports,
+        placeholders: imported.placeholders,
         program_start: rcsim_scenario::Span::ZERO,
     });
     Ok(ScenarioSource {

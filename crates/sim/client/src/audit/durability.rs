@@ -1,6 +1,7 @@
 //! Whether a restart has changed the node table, the masters' data or the settings.
 
 use rcsim_observe::audit::{AuditCheck, Flaw};
+use rcsim_protocol::passwords::is_password_setting;
 use rcsim_protocol::{Reply, key_slot};
 
 use super::AuditedNode;
@@ -84,9 +85,7 @@ impl<'a> Snapshot<'a> {
         let name = first_difference(old, new)?;
         let [was, is] = [old, new].map(|settings| match settings.get(name) {
             None => "nothing".to_owned(),
-            Some(value) if !value.is_empty() && (name.ends_with("auth") || name.ends_with("pass")) => {
-                "(hidden)".to_owned()
-            }
+            Some(value) if !value.is_empty() && is_password_setting(name) => "(hidden)".to_owned(),
             Some(value) => format!("{value:?}"),
         });
         Some(node.flaw(AuditCheck::SettingChanged, &format!("has changed {name} from {was} to {is}")))

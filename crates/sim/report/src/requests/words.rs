@@ -1,7 +1,7 @@
 //! Commands and replies as text without credentials. Bytes that are no text are written as `\xff`.
 
 use rcsim_observe::request::CUT_MARK;
-use rcsim_protocol::arguments::PASSWORD_SETTINGS;
+use rcsim_protocol::passwords::{Evidence, find_in_words, is_password_setting};
 use rcsim_protocol::{Command, Reply};
 
 use crate::escape::in_line;
@@ -14,8 +14,9 @@ const OF_SCRIPT: usize = 32;
 const OF_HASH: usize = 8;
 
 pub(super) fn command_words(command: &Command, secrets: &Secrets) -> Vec<String> {
+    let credentials = credentials(command);
     let word =
-        |(index, word)| if is_credential(command, index) { MASK.to_owned() } else { text(word, secrets) };
+        |(index, word)| if credentials.contains(&index) { MASK.to_owned() } else { text(word, secrets) };
     command.words().enumerate().map(word).collect()
 }
 
@@ -33,7 +34,7 @@ pub(super) fn command_line(command: &Command, secrets: &Secrets) -> String {
 }
 
 pub(super) fn reply(reply: &Reply, command: Option<&Command>, secrets: &Secrets) -> String {
-    let has_credential = |command: &Command| (0..command.len()).any(|index| is_credential(command, index));
+    let has_credential = |command: &Command| !credentials(command).is_empty();
     let returns_one =
         |it: &Command| it.is(0, "ACL") && ["LIST", "GETUSER", "GENPASS"].iter().any(|name| it.is(1, name));
     match reply {
@@ -74,26 +75,17 @@ fn list(items: &mut dyn Iterator<Item = &Reply>, secrets: &Secrets) -> String {
     let mut is_password = false;
     for item in items {
         shown.push(if is_password { MASK.to_owned() } else { value(item, secrets) });
-        is_password = matches!(item, Reply::Bulk(name) if names_password(name));
+        is_password =
+            matches!(item, Reply::Bulk(name) if str::from_utf8(name).is_ok_and(is_password_setting));
     }
     format!("[{}]", shown.join(", "))
 }
 
-fn is_credential(command: &Command, index: usize) -> bool {
-    let follows = |word, distance| index.checked_sub(distance).is_some_and(|at| command.is(at, word));
-    match &command.name().to_ascii_uppercase()[..] {
-        _ if index == 0 => false,
-        b"AUTH" => true,
-        b"HELLO" => follows("AUTH", 1) || follows("AUTH", 2),
-        b"MIGRATE" => follows("AUTH", 1) || follows("AUTH2", 1) || follows("AUTH2", 2),
-        b"CONFIG" => command.is(1, "SET") && command.word(index - 1).is_some_and(names_password),
-        b"ACL" => command.word(index).is_some_and(|rule| rule.iter().any(|it| b"><#!".contains(it))),
-        _ => false,
-    }
-}
-
-fn names_password(word: &[u8]) -> bool {
-    PASSWORD_SETTINGS.iter().any(|name| name.as_bytes().eq_ignore_ascii_case(word))
+/// The indexes of the words with a password. Keys and values are data, whatever they look like.
+fn credentials(command: &Command) -> Vec<usize> {
+    let words = Vec::from_iter(command.words().map(String::from_utf8_lossy));
+    let found = find_in_words(&words).into_iter().filter(|(_, found)| found.evidence == Evidence::Redis);
+    found.map(|(index, _)| index).collect()
 }
 
 fn text(bytes: &[u8], secrets: &Secrets) -> String {
@@ -116,10 +108,10 @@ mod tests {
     #[test]
     fn credentials_are_masked_by_their_position() {
         for shown in [
-            "auth *** ***",
-            "HELLO 3 AUTH *** *** SETNAME x",
+            "auth bob ***",
+            "HELLO 3 AUTH bob *** SETNAME x",
             "MIGRATE n2 6379 a 0 9 AUTH *** KEYS a",
-            "MIGRATE n2 6379 a 0 9 AUTH2 *** ***",
+            "MIGRATE n2 6379 a 0 9 AUTH2 bob ***",
             "CONFIG SET hz 5 requirepass ***",
             "ACL SETUSER bob on *** +@all",
             "HSET auth user bob",

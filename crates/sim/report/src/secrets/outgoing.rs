@@ -40,7 +40,9 @@ pub fn definition(text: &str) -> Cow<'_, str> {
 
 /// Whether a word of a command may get a mask in place of a password.
 pub(crate) fn may_mask(word: &str) -> bool {
-    hidden().arguments.iter().any(|password| word.contains(&password.value))
+    let hidden = hidden();
+    let mut values = hidden.arguments.iter().map(|password| &password.value).chain(&hidden.passwords.values);
+    values.any(|value| word.contains(value))
 }
 
 /// The same as [`definition`] for a JSON value. It is masked as text, because an option and its password are two strings of a list.

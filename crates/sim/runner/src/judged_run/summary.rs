@@ -349,8 +349,12 @@ fn catalogue() -> Vec<InvariantGuide> {
 fn circumstances_of_plan(world: &World) -> Circumstances {
     let scenario = world.scenario();
     let profiles = scenario.clients.iter().map(|client| client.profile.in_words()).collect();
-    let mut all =
-        Circumstances { versions: scenario.versions_in_words(), profiles, ..Circumstances::default() };
+    let mut all = Circumstances {
+        versions: scenario.versions_in_words(),
+        profiles,
+        passwords: scenario.passwords(),
+        ..Circumstances::default()
+    };
     for entry in world.plan().iter() {
         let awaited = entry.when.request().map(|(filter, nth)| (entry.id.clone(), filter.to_string(), nth));
         all.awaited_requests.extend(awaited);

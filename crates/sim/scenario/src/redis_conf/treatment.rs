@@ -1,6 +1,6 @@
 //! Decides which settings of a redis.conf enter the scenario, and which of the others deserve a warning.
 
-use rcsim_protocol::arguments::PASSWORD_SETTINGS;
+use rcsim_protocol::passwords::is_password_setting;
 use rcsim_protocol::settings::{Directive, DirectiveEffect};
 
 /// The settings that are left out with the passwords. The new name of a command is a secret too.
@@ -40,7 +40,7 @@ pub(super) enum Treatment {
 impl Treatment {
     pub(super) fn of(directive: &Directive) -> Treatment {
         match directive.name {
-            name if PASSWORD_SETTINGS.contains(&name) || ACCESS.contains(&name) => Treatment::Secret,
+            name if is_password_setting(name) || ACCESS.contains(&name) => Treatment::Secret,
             name if TLS_SWITCHES.contains(&name) => Treatment::Unsimulated,
             name if OF_ONE_MACHINE.contains(&name)
                 || name.contains("-announce-")

@@ -91,7 +91,7 @@ fn a_line_with_an_id_that_is_not_used_is_named_and_makes_the_table_partial() {
     assert!(cut.notes[0].starts_with("line 2 of paste was not used: 2222"), "{:?}", cut.notes);
     assert!(cut.views[0].is_partial);
     let command = input(&format!("{ONE}redis-cli -a secret cluster forget {}\n", "4".repeat(40)));
-    assert_eq!(command.notes, ["line 4 of paste was not used: it is a command"]);
+    assert_eq!(command.notes, ["line 4 of paste was not used; it may have a password"]);
     assert!(!command.views[0].is_partial);
     for text in [format!("$ redis-cli cluster nodes | grep master\n{ONE}"), ONE.replace("0-8191", "0-81 ...")]
     {

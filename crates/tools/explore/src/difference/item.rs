@@ -4,6 +4,7 @@ use rcsim_observe::binaries::Exchange;
 use rcsim_observe::{Names, Record, Summary};
 use rcsim_protocol::Reply;
 use rcsim_protocol::bus::MessageKind;
+use rcsim_protocol::passwords::may_have_password;
 use rcsim_report::ndjson::record_to_json;
 use rcsim_runner::{Act, ServerOutput};
 
@@ -84,8 +85,7 @@ impl Item {
         let mut rest = String::new();
         let mut quote = |bytes: &[u8]| {
             key = bytes.escape_ascii().to_string();
-            let lower = key.to_ascii_lowercase();
-            match ["auth", "pass", "user"].iter().any(|word| lower.contains(word)) {
+            match may_have_password(&String::from_utf8_lossy(bytes)) {
                 true => format!("{} bytes that may hold a password", bytes.len()),
                 false => key.replace("\\r\\n", " "),
             }

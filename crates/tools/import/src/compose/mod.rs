@@ -77,10 +77,11 @@ mod tree;
 mod trial;
 mod variables;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use litemap::LiteMap;
-use rcsim_scenario::passwords::{self, Passwords};
+use rcsim_protocol::passwords::Passwords;
+use rcsim_scenario::passwords;
 use rcsim_scenario::{
     Code, Diagnostic, Diagnostics, PublishedPort, Scenario, SourceText, TextRange, TreeNode, code,
 };
@@ -155,6 +156,8 @@ pub struct Imported {
     pub creation: Option<String>,
     /// The ports at which a program beside Docker reaches nodes as `localhost`, each after the name of its node.
     pub local_ports: Vec<(String, PublishedPort)>,
+    /// The placeholder of each password that was replaced.
+    pub placeholders: BTreeMap<String, String>,
 }
 
 impl Imported {
@@ -167,7 +170,9 @@ impl Imported {
     /// `words` are passwords that the project also uses as names.
     fn replace_passwords_among(&mut self, words: &BTreeSet<String>, changes: &[String]) {
         let typed = Passwords::of(changes.iter().map(String::as_str)).values;
-        self.notes.extend(placeholders::replace(&mut self.scenario, &mut self.creation, &typed, words));
+        let (replaced, notes) = placeholders::replace(&mut self.scenario, &mut self.creation, &typed, words);
+        self.placeholders = replaced;
+        self.notes.extend(notes);
     }
 }
 
@@ -268,8 +273,15 @@ impl ComposeProject {
         }
         let scenario = if diagnostics.has_errors() { None } else { scenario };
         debug_assert!(scenario.is_some() || diagnostics.has_errors(), "a file was refused without a word");
-        let mut imported =
-            scenario.map(|scenario| Imported { scenario, ignored, notes, conditions, creation, local_ports });
+        let mut imported = scenario.map(|scenario| Imported {
+            scenario,
+            ignored,
+            notes,
+            conditions,
+            creation,
+            local_ports,
+            placeholders: BTreeMap::new(),
+        });
         if let Some(imported) = imported.as_mut()
             && !self.keeps_passwords
         {

@@ -25,6 +25,8 @@ mod server_config;
 mod upgrade;
 mod waves;
 
+use std::collections::BTreeMap;
+
 use rcsim_scenario::{
     ClientSpec, Code, Diagnostic, Diagnostics, Rate, Scenario, SourceText, Span, TextRange, TreeNode, code,
 };
@@ -73,6 +75,7 @@ pub fn import_fuzzer(text: &str, name: &str) -> (Option<Imported>, Diagnostics) 
     debug_assert!(scenario.is_some() || diagnostics.has_errors(), "a file was refused without a word");
     (
         scenario.map(|scenario| Imported {
+            placeholders: BTreeMap::new(),
             scenario,
             ignored,
             notes,

@@ -1,4 +1,5 @@
-//! Replaces the passwords of an imported scenario, so that it can be shared. [`rcsim_scenario::passwords`] recognises them.
+//! Replaces the passwords of a scenario, so that it can be shared. [`rcsim_protocol::passwords`] recognises them.
 
 pub(crate) mod placeholders;
+pub(crate) mod renaming;
 mod uses;

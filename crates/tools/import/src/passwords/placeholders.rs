@@ -6,8 +6,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use rcsim_protocol::passwords::{
+    Occurrence, find, is_distinctive, is_password_setting, looks_generated, occurrences, placeholder,
+};
 use rcsim_protocol::{Gather, SharedSort};
-use rcsim_scenario::passwords::{Occurrence, is_distinctive, is_password_setting, occurrences, scan};
 use rcsim_scenario::{Action, Scenario, Script};
 use sha2::{Digest, Sha256};
 
@@ -18,20 +20,20 @@ const MOST_TRIED_MIB: usize = 8;
 /// The bytes that a trial run, or a password, counts at least.
 const TRIAL_BYTES: usize = 2_048;
 
-/// Replaces the passwords of a scenario and of a command that is printed with it, and returns the notes for the user. The
-/// passwords in `typed` stay, because the command line brings them into the run. Those in `words` are names too,
+/// Replaces the passwords of a scenario and of a command that is printed with it, and returns the placeholders and
+/// the notes for the user. The passwords in `typed` stay, because the command line brings them into the run. Those in `words` are names too,
 /// and are replaced only where they are used as passwords.
 pub(crate) fn replace(
     scenario: &mut Scenario,
     command: &mut Option<String>,
     typed: &BTreeSet<String>,
     words: &BTreeSet<String>,
-) -> Vec<String> {
+) -> (BTreeMap<String, String>, Vec<String>) {
     let whole = scenario.to_json();
     let nodes = &scenario.cluster.nodes;
     let names = nodes.iter().flat_map(|node| node.aliases.iter().chain([&node.name])).cloned().gather();
     let mut texts = Texts::of(scenario, names);
-    let mut free = (1..).map(|number| format!("password-{number}")).filter(|name| !whole.contains(name));
+    let mut free = (1..).map(placeholder).filter(|name| !whole.contains(name));
     let mut replaced = BTreeMap::new();
     let mut kept = BTreeSet::new();
     let (hashes, passwords): (Vec<_>, Vec<_>) =
@@ -70,10 +72,11 @@ pub(crate) fn replace(
     let warnings = kept
         .into_iter()
         .map(|why| format!("a password is NOT replaced, because {why}: take care what you share"));
-    done.into_iter().chain(visible).chain(warnings).collect()
+    let notes = done.into_iter().chain(visible).chain(warnings).collect();
+    (replaced, notes)
 }
 
-fn hash(password: &str) -> String {
+pub(super) fn hash(password: &str) -> String {
     hex::encode(Sha256::digest(password))
 }
 
@@ -127,11 +130,8 @@ impl<'s> Texts<'s> {
         for UsedScript { script, uses, .. } in &self.scripts {
             all.passwords.extend(uses.passwords.iter().cloned());
             // Parts of the script that did not run, and the secrets of other programs in the files that it reads.
-            let found = scan(&script.to_string(), &mut BTreeSet::new()).into_iter();
-            let is_likely =
-                |value: &str| is_distinctive(value) && !value.bytes().all(|byte| byte.is_ascii_lowercase());
-            let found =
-                found.filter(|found| !found.is_guess || is_likely(&found.value) || found.value.len() > 10);
+            let found = find(&script.to_string()).into_iter();
+            let found = found.filter(|found| found.evidence.is_sure() || looks_generated(&found.value));
             all.passwords.extend(found.map(|found| found.value).filter(|value| !is_code(value)));
         }
         let mut seen = BTreeSet::new();
@@ -296,20 +296,19 @@ impl PlaceholderSearch<'_, '_> {
 
 /// The occurrences of a password that the words before them mark as one.
 fn named(text: &str, password: &str) -> Vec<Occurrence> {
-    let starts: BTreeSet<usize> =
-        scan(text, &mut BTreeSet::new()).iter().map(|found| found.at.start).gather();
+    let starts: BTreeSet<usize> = find(text).iter().map(|found| found.at.start).gather();
     let is_named = |it: &Occurrence| starts.contains(&it.at.start) && is_whole_word(text, it);
     occurrences(text, password).into_iter().filter(is_named).collect()
 }
 
-fn is_whole_word(text: &str, Occurrence { at, .. }: &Occurrence) -> bool {
+pub(super) fn is_whole_word(text: &str, Occurrence { at, .. }: &Occurrence) -> bool {
     let is_letter = |letter: char| letter.is_alphanumeric() || "_.-".contains(letter);
     let before = &text[..at.start];
     (!before.ends_with(is_letter) || before.ends_with(":-") || before.ends_with("\\n"))
         && !text[at.end..].starts_with(is_letter)
 }
 
-fn spliced(text: &str, occurrences: &[Occurrence], placeholder: &str) -> String {
+pub(super) fn spliced(text: &str, occurrences: &[Occurrence], placeholder: &str) -> String {
     let mut result = String::new();
     let mut end = 0;
     for Occurrence { at, quotes } in occurrences {

@@ -7,9 +7,8 @@ use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Waker};
 
-use rcsim_protocol::arguments::{PASSWORD_OPTIONS, percent_decoded};
+use rcsim_protocol::passwords::{find, find_in_words};
 use rcsim_protocol::version::ServerFamily;
-use rcsim_scenario::passwords::{is_password_setting, scan};
 use rcsim_scenario::{AWAIT_PROGRAM, Script, ServerCall};
 use rcsim_shell::{Call, Interpreter, Machine, RunningCall};
 
@@ -45,37 +44,14 @@ impl Uses {
 
     /// Adds a command line, a command of Redis, or a line of redis.conf.
     pub(super) fn add(&mut self, words: &[String]) {
-        let is =
-            |index: usize, name: &str| words.get(index).is_some_and(|word| word.eq_ignore_ascii_case(name));
-        let first_of =
-            |names: &[&str]| (0..words.len()).find(|index| names.iter().any(|name| is(*index, name)));
-        let rules = first_of(&["setuser", "user", "--user"]);
-        let reads = first_of(&["get"]);
-        let login = first_of(&["auth", "auth2"]).map(|at| match first_of(&["migrate"]) {
-            Some(_) => at + 1 + usize::from(is(at, "auth2")),
-            None => (at + 2).min(words.len() - 1).max(at + 1),
-        });
-        for (index, word) in words.iter().enumerate() {
-            let before = index.checked_sub(1).map_or("", |index| words[index].as_str());
-            let is_option = PASSWORD_OPTIONS.contains(&before);
-            let is_setting = is_password_setting(before.trim_start_matches('-')) && !word.starts_with("--");
-            let is_rule = word.starts_with(['>', '<']) || word.starts_with(['#', '!']) && word.len() == 65;
-            let (rest, password) = match word.split_once("://").and_then(|(_, rest)| rest.rsplit_once('@')) {
-                _ if is_option || reads.is_none() && (is_setting || login == Some(index)) => {
-                    (String::new(), word.clone())
-                }
-                _ if is_rule && rules.is_some_and(|at| at < index) => {
-                    (word[..1].to_owned(), word[1..].to_owned())
-                }
-                Some((login, host)) => {
-                    let (user, password) = login.split_once(':').unwrap_or(("", login));
-                    (format!("{user}@{host}"), percent_decoded(password))
-                }
-                None => (word.clone(), String::new()),
-            };
-            self.words.push(rest);
-            self.passwords.extend(Some(password).filter(|password| !password.is_empty()));
+        let mut rest = words.to_vec();
+        let mut found = find_in_words(words);
+        found.retain(|(_, found)| found.evidence.is_sure());
+        for (index, password) in found.iter().rev() {
+            rest[*index].replace_range(password.at.clone(), "");
         }
+        self.words.extend(rest);
+        self.passwords.extend(found.into_iter().map(|(_, found)| found.value));
     }
 }
 
@@ -132,11 +108,11 @@ impl Machine for Recorder {
         self.record(&call);
         if call.words.first().is_some_and(|program| program.ends_with("-server")) {
             let written = call.written();
-            let found = written.values().flat_map(|text| scan(text, &mut BTreeSet::new()));
+            let found = written.values().flat_map(|text| find(text));
             self.state()
                 .uses
                 .passwords
-                .extend(found.filter(|found| !found.is_guess).map(|found| found.value));
+                .extend(found.filter(|found| found.evidence.is_sure()).map(|found| found.value));
             return self.step(0);
         }
         let fails = self.fails_first && self.state().tried.insert(call.words.clone());

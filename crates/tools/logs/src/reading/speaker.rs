@@ -1,5 +1,7 @@
 //! The name of a node in a text with several nodes: in the prefix of each line, or in a heading above the lines.
 
+use rcsim_protocol::passwords::may_have_password;
+
 use super::time::is_month;
 
 /// A prefix with more words is a sentence.
@@ -86,7 +88,7 @@ pub(crate) fn other_line(line: &str) -> OtherLine {
         return OtherLine::Heading(name);
     }
     // A password looks like a name, and would be printed as one.
-    if ["pass", "auth", " -a ", "://"].iter().any(|mark| lower.contains(mark)) {
+    if may_have_password(line) {
         return OtherLine::Prose;
     }
     let label = label(&words);

@@ -7,6 +7,8 @@ use std::collections::{BTreeSet, VecDeque};
 use std::io::{self, BufRead};
 use std::mem::discriminant;
 
+use rcsim_protocol::passwords;
+
 use super::line::{LogLine, LoggedRole, unwrapped};
 use super::lines::Lines;
 use super::said::LogStatement;
@@ -251,9 +253,7 @@ fn is_foreign(lines: &[&str], index: usize) -> bool {
     // `sh: line 1: …`, `Error: …`
     let is_of_program = words.len() > 2 && words[0].ends_with(':') && ends_sentence(lines[index - 1]);
     // Part of a message is quoted in the answer, and a start script may print a password.
-    let has_secret = ["requirepass", "masterauth", "password=", "password:", " -a "]
-        .iter()
-        .any(|mark| line.to_lowercase().contains(mark));
+    let has_secret = !passwords::find(line).is_empty();
     is_heading
         || is_of_program
         || has_secret

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::io::Write;
 
 use rcsim_observe::{ClientFailure, ClientFailureKind, FaultExecution, FaultLedger, Summary};
-use rcsim_report::passwords::without_passwords;
+use rcsim_protocol::passwords::without_passwords;
 use rcsim_report::requests::RunRequests;
 
 use super::tracks::{Annotations, Lanes, number, text};

@@ -1,4 +1,5 @@
-//! Finds passwords by the text before them. That also works for a short one, whose letters alone would mean nothing.
+//! Locates a known password of a program's arguments by the text before it. That also works for a short one, whose
+//! letters alone would mean nothing.
 
 use std::ops::Range;
 
@@ -50,25 +51,4 @@ impl ArgumentPassword {
             && bare.ends_with(self.before.trim_end_matches(is_separator))
             && !text[at.end..].starts_with(char::is_alphanumeric)
     }
-}
-
-/// The password of each `scheme://user:password@host` in a text, unless it is a placeholder.
-pub(super) fn in_urls(text: &str) -> Vec<Range<usize>> {
-    let mut places = Vec::new();
-    for (scheme_end, separator) in text.match_indices("://") {
-        let start = scheme_end + separator.len();
-        let rest = &text[start..];
-        let authority =
-            rest.split(|it: char| it.is_whitespace() || "/\"".contains(it)).next().unwrap_or(rest);
-        let Some((login, _)) = authority.rsplit_once('@') else { continue };
-        let is_redis =
-            ["redis", "rediss", "valkey", "valkeys"].iter().any(|it| text[..scheme_end].ends_with(it));
-        // redis-cli takes a single word before the `@` for the password.
-        let Some(offset) = login.find(':').map(|colon| colon + 1).or(is_redis.then_some(0)) else { continue };
-        let password = &login[offset..];
-        if !crate::passwords::is_placeholder(password) && !password.chars().all(|it| "*…".contains(it)) {
-            places.push(start + offset..start + login.len());
-        }
-    }
-    places
 }
