@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use crate::binary::{bash, empty_folder, folder_with_scenario, rcsim};
+use crate::binary::{bash, bash_command, empty_folder, folder_with_scenario, rcsim};
 
 /// What an option does with the output of the same command.
 #[derive(Clone, Copy, PartialEq)]
@@ -116,6 +116,81 @@ fn no_option_replaces_a_log_a_paste_or_an_edited_scenario() {
             assert_eq!(listing(&folder), before, "{option} {name}");
         }
     }
+}
+
+/// A command that writes each kind of file to `$1`, and the ending that selects its format. Commands that only print have
+/// no ending, because the shell replaces their file.
+const KINDS: [(&str, Option<&str>); 24] = [
+    ("run busy.json --trace $1", Some("ndjson")),
+    ("run busy.json --trace $1", Some("pftrace")),
+    ("run busy.json --trace $1", Some("pcap")),
+    ("run busy.json --trace $1", Some("pcapng")),
+    ("run busy.json --history $1", Some("jsonl")),
+    ("run busy.json --history $1", Some("edn")),
+    ("run busy.json --html $1", Some("html")),
+    ("plan busy.json --force --out $1", Some("json")),
+    ("serve --port 0 --until-eof --ports-file $1", Some("json")),
+    ("compare busy.json --seeds 1 --vary hz=5,10 --out $1", Some("jsonl")),
+    ("run busy.json > $1", None),
+    ("run busy.json --format json > $1", None),
+    ("run busy.json --format junit > $1", None),
+    ("run busy.json --format github > $1", None),
+    // Only without events do these lines differ from those of a trace.
+    ("run my.json --set end=until --format ndjson > $1", None),
+    ("explain busy.json --format json > $1", None),
+    ("explore busy.json --seeds 1 --format json > $1", None),
+    ("explore busy.json --seeds 1 --format junit > $1", None),
+    ("compare busy.json --seeds 1 --vary hz=5,10 --format json > $1", None),
+    ("doctor nodes.txt --format json > $1", None),
+    ("schema > $1", None),
+    // What a comparison leaves if it is stopped before its first run has ended.
+    ("compare busy.json --seeds 1 --vary hz=5,10 --out whole; head -n 1 whole > $1", None),
+    // What `serve` prints once something has happened.
+    ("serve --port 0 --until-eof --format json > $1; head -n 1 kind-0.ndjson >> $1", None),
+    ("explore busy.json --seeds 1 --out sweep; cp sweep/sweep.json $1", None),
+];
+
+#[test]
+#[ignore = "slow"]
+fn no_kind_of_output_replaces_another_kind() {
+    let folder = workplace("kinds-all");
+    let busy = r#"{ "name": "busy", "cluster": { "replicas": 2 }, "clients": [{ "name": "c", "rate": "100/s" }],
+        "timeline": [{ "at": "50ms", "crash": "n4" }], "end": "until", "until": "100ms" }"#;
+    fs::write(folder.join("busy.json"), busy).unwrap();
+    let write = |command: &str, name: &str| {
+        let script = format!("set -- {name}; set +e; rcsim {command}");
+        bash_command(&folder, &script).output().expect("bash starts").status.code()
+    };
+    let mut replaced = Vec::new();
+    for (index, (command, ending)) in KINDS.iter().enumerate() {
+        let name = format!("kind-{index}.{}", ending.unwrap_or("txt"));
+        write(command, &name);
+        let contents = fs::read(folder.join(&name)).expect(command);
+        assert!(!contents.is_empty(), "{command}");
+        for (other_index, (other, other_ending)) in KINDS.iter().enumerate() {
+            let Some(other_ending) = other_ending else { continue };
+            let target = format!("target.{other_ending}");
+            fs::write(folder.join(&target), &contents).unwrap();
+            let is_refused = write(other, &target) == Some(2);
+            let is_resumed = command.contains("--out whole") && other.starts_with("compare");
+            if other_index == index || is_resumed {
+                assert!(!is_refused, "{other} refuses its own {target}");
+            } else if !is_refused || fs::read(folder.join(&target)).unwrap() != contents {
+                replaced.push(format!("`{other}` ({target}) replaces the file of `{command}` ({name})"));
+            }
+        }
+    }
+    assert!(replaced.is_empty(), "{}", replaced.join("\n"));
+}
+
+#[test]
+fn a_trace_without_events_is_told_from_a_saved_report() {
+    let folder = folder_with_scenario("kinds-empty-trace");
+    let trace = "rcsim run my.json --set end=until --trace out.json";
+    bash(&folder, &format!("{trace}; test $(wc -l < out.json) = 1; {trace}"), 0);
+    bash(&folder, "rcsim run my.json --set end=until --format json > out.json; cp out.json copy", 0);
+    assert!(bash(&folder, trace, 2).stderr.contains("is not a trace of rcsim"));
+    bash(&folder, "cmp out.json copy", 0);
 }
 
 #[test]

@@ -14,6 +14,9 @@ use crate::fields::fields;
 use crate::json::to_json;
 use crate::time::millis_json;
 
+/// The key that marks the summary in a trace without events. Without it, that file could not be told from a report.
+pub const EMPTY_TRACE: &str = "empty_trace";
+
 /// A record of a finished run as a JSON object.
 pub fn record_to_json(record: &Record, summary: &Summary) -> Value {
     event_to_json(record, &summary.names, &summary.faults)
@@ -42,7 +45,11 @@ pub fn write_ndjson(
     wall_ms: f64,
 ) -> io::Result<()> {
     write_events(sink, summary)?;
-    writeln!(sink, "{}", to_json(summary, binaries, wall_ms))
+    let mut last = to_json(summary, binaries, wall_ms);
+    if summary.records.is_empty() {
+        last[EMPTY_TRACE] = true.into();
+    }
+    writeln!(sink, "{last}")
 }
 
 /// Like [`write_ndjson`], without the summary in the last line.

@@ -21,7 +21,7 @@ use rcsim_observe::{DetailKinds, Details, Observer, Summary, WireAction, WorldVi
 use self::file::CaptureFile;
 use self::tcp::TcpConnections;
 use crate::{Secrets, TraceFile, TraceFormat};
-pub(crate) use file::is_own_file;
+pub(crate) use file::format_of_own_file;
 
 /// A packet capture that is written while a run goes on.
 pub struct PacketCapture<W: Write> {

@@ -35,9 +35,13 @@ pub trait TraceFile: Observer {
     fn finish(&mut self, summary: &Summary) -> io::Result<()>;
 }
 
-/// Whether a file that begins with these bytes is a trace of rcsim, and not the recording of a real system.
-pub fn is_own_file(beginning: &[u8]) -> bool {
-    capture::is_own_file(beginning) || perfetto::is_own_file(beginning)
+/// The format of a capture or a Perfetto trace of rcsim that begins with these bytes; `None` for any other file, such as the
+/// recording of a real system.
+pub fn format_of_own_file(beginning: &[u8]) -> Option<TraceFormat> {
+    if perfetto::is_own_file(beginning) {
+        return Some(TraceFormat::Perfetto);
+    }
+    capture::format_of_own_file(beginning)
 }
 
 /// Begins a Perfetto trace, which shows the title and the clients, or else a packet capture.

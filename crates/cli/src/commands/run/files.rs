@@ -1,5 +1,7 @@
 //! The files and folders that `rcsim run` writes beside its report.
 
+use std::path::Path;
+
 use rcsim_lab::{Commands, Recording};
 use rcsim_observe::{BinaryReport, Summary};
 use rcsim_report::requests::RunRequests;
@@ -39,8 +41,9 @@ impl OutputFiles {
         let mut event_files = Vec::new();
         let mut streamed = Vec::new();
         for path in &arguments.trace {
-            let destination = Destination::open(path, OutputKind::Trace)?;
-            match TraceFormat::of(path) {
+            let format = TraceFormat::of(path);
+            let destination = Destination::open(path, OutputKind::Trace(format))?;
+            match format {
                 TraceFormat::Ndjson => event_files.push(destination),
                 format => streamed.push((destination, format)),
             }
@@ -51,7 +54,8 @@ impl OutputFiles {
                 ));
             }
         }
-        let history = Destination::open_if_named(arguments.history.as_deref(), OutputKind::History)?;
+        let history = arguments.history.as_deref().map(|path| Destination::open(path, history_kind(path)));
+        let history = history.transpose()?;
         let page = Destination::open_if_named(arguments.html.as_deref(), OutputKind::Page)?;
         // These come last, because they create folders, and a refusal must change nothing.
         let logs = arguments
@@ -111,7 +115,7 @@ impl OutputFiles {
 
 /// Writes the operations of the clients, in the format that the file's extension selects.
 fn write_history(history: Destination, setup: &RunSetup<'_>, summary: &Summary) -> Result<(), CommandError> {
-    let is_edn = history.path().extension().is_some_and(|end| end.eq_ignore_ascii_case("edn"));
+    let is_edn = history_kind(history.path()) == OutputKind::EdnHistory;
     if is_edn && setup.scenario.runs_programs() {
         setup
             .terminal
@@ -119,6 +123,14 @@ fn write_history(history: Destination, setup: &RunSetup<'_>, summary: &Summary) 
     }
     let write = if is_edn { write_history_edn } else { write_history_lines };
     history.write_lines(&|sink| write(sink, summary))
+}
+
+/// The name of a history's file selects its format.
+fn history_kind(path: &Path) -> OutputKind {
+    match path.extension().is_some_and(|end| end.eq_ignore_ascii_case("edn")) {
+        true => OutputKind::EdnHistory,
+        false => OutputKind::History,
+    }
 }
 
 fn write_page(

@@ -4,14 +4,18 @@
 use std::fs::File;
 use std::io::{self, ErrorKind, Read};
 use std::path::Path;
+use std::sync::LazyLock;
 
 use rcsim_scenario::checksum;
+use rcsim_trace::TraceFormat;
 use serde_json::Value;
 
 /// An old trace may have gigabytes, and its beginning shows what it is.
 const INSPECTED_BYTES: u64 = 4 << 20;
 /// Keys of a scenario that no other output has.
 const MAIN_KEYS: [&str; 5] = ["\"cluster\"", "\"timeline\"", "\"nemesis\"", "\"expect\"", "\"until\""];
+/// A key that both scenarios and results in JSON have.
+const FORMAT_KEY: &str = "format";
 
 /// What an option writes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -22,10 +26,12 @@ pub(crate) enum OutputKind {
     ForcedScenario,
     /// A web page.
     Page,
-    /// The events of a run, in any format.
-    Trace,
-    /// The operations of the clients, in any format.
+    /// The events of a run. Each format has something that the others lack, so each is a kind of its own.
+    Trace(TraceFormat),
+    /// The operations of the clients as JSON lines.
     History,
+    /// The operations of the simulated clients in Jepsen's format.
+    EdnHistory,
     /// The ports of `rcsim serve`.
     Ports,
     /// A page of `rcsim man`.
@@ -54,9 +60,11 @@ impl OutputKind {
             OutputKind::Scenario => checksum::is_unedited(&std::fs::read_to_string(path).unwrap_or_default()),
             OutputKind::ForcedScenario => is_scenario(&text),
             OutputKind::Page => is_page(&text),
-            OutputKind::Trace => rcsim_trace::is_own_file(&bytes) || is_event_list(&text),
+            OutputKind::Trace(TraceFormat::Ndjson) => is_event_list(&text),
+            OutputKind::Trace(format) => rcsim_trace::format_of_own_file(&bytes) == Some(format),
             OutputKind::History => is_history(&text),
-            OutputKind::Ports => begins_with_object(&text, &["nodes", "order_port"]),
+            OutputKind::EdnHistory => is_edn_history(&text),
+            OutputKind::Ports => is_port_list(&text),
             OutputKind::ManPage => text.lines().take(5).any(|line| line.starts_with(".TH rcsim")),
             OutputKind::AcceptedFindings => rcsim_app_test::Accepted::is_written_by_rcsim(&text),
             OutputKind::Kept | OutputKind::New => false,
@@ -83,8 +91,8 @@ impl OutputKind {
             }
             OutputKind::Scenario | OutputKind::ForcedScenario => "a scenario",
             OutputKind::Page => "a page of rcsim",
-            OutputKind::Trace => "a trace of rcsim",
-            OutputKind::History => "a history of rcsim",
+            OutputKind::Trace(_) => "a trace of rcsim in this format",
+            OutputKind::History | OutputKind::EdnHistory => "a history of rcsim in this format",
             OutputKind::Ports => "a list of rcsim's ports",
             OutputKind::ManPage => "a manual page of rcsim",
             OutputKind::AcceptedFindings => "a list of accepted findings",
@@ -100,20 +108,25 @@ fn is_page(text: &str) -> bool {
     text.starts_with(&rcsim_report::markup::beginning()) || text.starts_with(rcsim_lab::page::beginning())
 }
 
-/// A run without events has only its summary.
+/// The trace of a run without events has only its summary, with a key that a saved report lacks.
 fn is_event_list(text: &str) -> bool {
     begins_with_object(text, &["at_ms", "node", "event"])
-        || begins_with_object(text, &["format", "verdict", "fingerprint"])
+        || begins_with_object(text, &[rcsim_report::ndjson::EMPTY_TRACE])
 }
 
 /// It begins with the operation of a simulated client, or with the request of a program.
 fn is_history(text: &str) -> bool {
     begins_with_object(text, &["client", "asked", "invoked_ms"])
         || begins_with_object(text, &["host", "connection", "sent_ms"])
-        || text
-            .lines()
-            .next()
-            .is_some_and(|line| line.starts_with("{:index 0, ") && line.contains(", :command \""))
+}
+
+fn is_edn_history(text: &str) -> bool {
+    text.lines().next().is_some_and(|line| line.starts_with("{:index 0, ") && line.contains(", :command \""))
+}
+
+/// The saved output of `rcsim serve --format json` begins with the same line, and continues with events.
+fn is_port_list(text: &str) -> bool {
+    begins_with_object(text, &["nodes", "order_port"]) && text.lines().count() == 1
 }
 
 /// Whether the first line is a JSON object with these keys.
@@ -122,8 +135,14 @@ fn begins_with_object(text: &str, keys: &[&str]) -> bool {
     keys.iter().all(|key| first.get(key).is_some())
 }
 
-/// One with errors counts too, so it is not parsed.
+/// One with errors counts too, so it is not parsed as a scenario.
 fn is_scenario(text: &str) -> bool {
+    // A result in JSON may quote a whole scenario, so only its own keys count.
+    if let Ok(Value::Object(fields)) = serde_json::from_str(text) {
+        let keys = Vec::from_iter(fields.keys().filter(|key| *key != FORMAT_KEY));
+        let known = keys.iter().filter(|key| is_scenario_key(key)).count();
+        return 2 * known >= keys.len();
+    }
     let Some(fields) = without_comments(text.trim_start_matches('\u{feff}')).strip_prefix('{') else {
         return false;
     };
@@ -140,12 +159,16 @@ fn has_main_key(text: &str) -> bool {
 
 fn begins_with_scenario_key(fields: &str) -> bool {
     let (mut key, rest) = next_key(fields);
-    // Results in JSON begin with this key too.
-    if key == "format" {
+    if key == FORMAT_KEY {
         (key, _) = next_key(rest.split_once(',').unwrap_or_default().1);
     }
-    let schema: Value = serde_json::from_str(&rcsim_scenario::schema_text()).expect("the schema is JSON");
-    let known = schema["$defs"]["scenario"]["properties"].as_object().expect("it has the keys of a scenario");
+    is_scenario_key(key)
+}
+
+fn is_scenario_key(key: &str) -> bool {
+    static SCHEMA: LazyLock<Value> =
+        LazyLock::new(|| serde_json::from_str(&rcsim_scenario::schema_text()).expect("the schema is JSON"));
+    let known = SCHEMA["$defs"]["scenario"]["properties"].as_object().expect("it has the keys of a scenario");
     rcsim_scenario::is_free(key) || known.contains_key(key)
 }
 

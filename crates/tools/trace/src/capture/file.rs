@@ -107,17 +107,19 @@ impl<W: Write> CaptureFile<W> {
     }
 }
 
-/// Whether a file that begins with these bytes is a capture of rcsim.
-pub(crate) fn is_own_file(beginning: &[u8]) -> bool {
+/// The format of a capture of rcsim that begins with these bytes; `None` for any other file.
+pub(crate) fn format_of_own_file(beginning: &[u8]) -> Option<TraceFormat> {
     if let Ok((_, parser)) = PcapNgParser::new(beginning) {
-        return parser.section().options.iter().any(
+        let is_own = parser.section().options.iter().any(
             |option| matches!(option, SectionHeaderOption::UserApplication(name) if name.starts_with("rcsim ")),
         );
+        return is_own.then_some(TraceFormat::PcapNg);
     }
     // The older format does not name its writer.
-    let Ok((packets, parser)) = PcapParser::new(beginning) else { return false };
+    let (packets, parser) = PcapParser::new(beginning).ok()?;
     let is_virtual = parser.next_packet(packets).is_ok_and(|(_, it)| it.timestamp() < EARLIEST_REAL_TIME);
-    parser.header() == pcap_header() && (packets.is_empty() || is_virtual)
+    let is_own = parser.header() == pcap_header() && (packets.is_empty() || is_virtual);
+    is_own.then_some(TraceFormat::Pcap)
 }
 
 fn pcap_header() -> PcapHeader {
