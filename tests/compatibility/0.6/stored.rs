@@ -1,4 +1,5 @@
-//! What release 0.6 has stored, used with this build: an unfinished search of a standalone server, and doctor's input.
+//! What release 0.6 has stored, used with this build: an unfinished search of a standalone server, a comparison, and
+//! doctor's input.
 
 use std::fs;
 
@@ -42,6 +43,27 @@ fn a_saved_finding_keeps_its_standalone_server() {
     let new: Value = serde_json::from_str(&scenario.to_json()).expect("it is JSON");
     assert_eq!(new, stored_json("finding.json"));
     assert_eq!(new["cluster"]["settings"]["cluster-enabled"], "no");
+}
+
+/// Today the same file means another client, and is saved with more keys.
+#[test]
+fn the_command_that_began_a_comparison_moves_its_runs_aside_where_they_can_be_merged() {
+    let folder = empty_folder("comparison-0.6");
+    let file = folder.join("runs.jsonl");
+    fs::copy(stored("comparison.jsonl"), &file).expect("a scratch file");
+    let vary = "--vary=cluster-node-timeout=1s,3s";
+    let resumed = rcsim(&["compare", &stored("compared.json"), vary, "--seeds=1", "--out", path(&file)]);
+    assert!(resumed.stderr.contains("rcsim 0.6.0 began this comparison"), "{}", resumed.stderr);
+    assert_eq!(resumed.code, 0);
+
+    let aside = folder.join("runs.jsonl.rcsim-0.6.0");
+    assert_eq!(
+        fs::read(&aside).expect("it was moved"),
+        fs::read(stored("comparison.jsonl")).expect("it exists")
+    );
+    let whole = folder.join("whole.jsonl");
+    let table = object(&rcsim(&["merge", "--format=json", path(&aside), "--out", path(&whole)]));
+    assert_eq!([&table["variants"][0]["runs"], &table["variants"][1]["runs"]], [2, 2]);
 }
 
 /// A real master has restarted without its data, and has emptied its replica.

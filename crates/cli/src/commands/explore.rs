@@ -246,7 +246,7 @@ fn prepare(
             let given = SweepDefinition { method, ..description };
             check_same_sweep(&path, &stored, &given)?;
             check_same_binaries(&path, &stored, &binaries)?;
-            let (folder, stored) = reopen(&path, terminal)?;
+            let (folder, stored) = reopen(&path, Some(&given.scenario), terminal)?;
             // The stored command may name another file, which may have changed, and the stored scenario has no passwords.
             let scenario =
                 if secrets::masks_program_of(&given.scenario) { given.scenario } else { stored.scenario };
@@ -279,14 +279,18 @@ fn resume(
     secrets::hide_passwords(&stored.scenario, &stored.scenario.passwords(), Placeholders::new());
     secrets::hide(&stored.scenario);
     let builds = binaries.builds_for(&stored.scenario)?;
-    let (folder, mut description) = reopen(path, terminal)?;
+    let (folder, mut description) = reopen(path, None, terminal)?;
     description.command = stored_command::that_repeats(&description, path);
     Ok((description, builds, Some(folder)))
 }
 
-/// Opens a sweep to resume it.
-fn reopen(path: &Path, terminal: &Terminal) -> Result<(Folder, SweepDefinition), CommandError> {
-    let (folder, description) = Folder::open(path).map_err(because)?;
+/// Opens a sweep to resume it. If it has to begin anew, it takes the `given` scenario.
+fn reopen(
+    path: &Path,
+    given: Option<&Scenario>,
+    terminal: &Terminal,
+) -> Result<(Folder, SweepDefinition), CommandError> {
+    let (folder, description) = Folder::open(path, given).map_err(because)?;
     if let Some(EarlierResults { version, is_guided, path }) = folder.earlier() {
         let why = match is_guided {
             true => "this sweep began with the guided search, which no longer exists, so it starts again with plain seeds".to_owned(),
@@ -309,8 +313,11 @@ fn check_same_sweep(
         serde_json::from_str::<serde_json::Value>(&outgoing::definition(&text))
             .expect("it is written as JSON")
     };
+    // Another version may have read the same file with other defaults. Its results are moved aside, and not continued.
+    let has_other_scenario =
+        stored.version == given.version && as_stored(&stored.scenario) != as_stored(&given.scenario);
     let parts = [
-        (as_stored(&stored.scenario) != as_stored(&given.scenario), "the scenario"),
+        (has_other_scenario, "the scenario"),
         (stored.seeds != given.seeds, "the seeds"),
         (stored.shard != given.shard, "--shard"),
         (stored.method != given.method, "--swarm"),

@@ -74,12 +74,8 @@ fn a_resumed_comparison_runs_again_and_the_old_runs_are_kept() {
     let old = read(&stored("comparison-1.jsonl"));
     fs::write(&file, &old).expect("a scratch file");
     let scenario = stored("scenario.json");
-    let compare = |vary| rcsim(&["compare", path(&scenario), vary, "--seeds=1", "--out", path(&file)]);
-
-    assert_eq!(compare("--vary=cluster.replicas=1,3").code, 2, "it is another comparison");
-    assert_eq!(read(&file), old);
-
-    let resumed = compare("--vary=cluster.replicas=1,2");
+    let vary = "--vary=cluster.replicas=1,2";
+    let resumed = rcsim(&["compare", path(&scenario), vary, "--seeds=1", "--out", path(&file)]);
     assert_eq!(resumed.code, 0, "{}", resumed.stderr);
     assert!(resumed.stderr.contains("rcsim 0.2.0 began this comparison"), "{}", resumed.stderr);
     assert_eq!(read(&folder.join("runs.jsonl.rcsim-0.2.0")), old);
@@ -88,4 +84,37 @@ fn a_resumed_comparison_runs_again_and_the_old_runs_are_kept() {
     let mixed =
         rcsim(&["merge", path(&file), path(&stored("comparison-2.jsonl")), "--out", path(&folder.join("m"))]);
     assert_eq!(mixed.code, 2, "two versions never share a table");
+}
+
+#[test]
+fn a_merge_leaves_the_comparison_of_another_version_in_its_file() {
+    let file = empty_folder("merged-over-0.2").join("runs.jsonl");
+    let other = read(&stored("comparison-2.jsonl")).replace("0.2.0", "0.3.0");
+    fs::write(&file, &other).expect("a scratch file");
+    assert_eq!(rcsim(&["merge", path(&stored("comparison-1.jsonl")), "--out", path(&file)]).code, 2);
+    assert_eq!(read(&file), other);
+}
+
+/// The client of this scenario has had another default pacing since then.
+#[test]
+#[ignore = "slow"]
+fn the_command_that_began_a_sweep_runs_it_again_with_todays_defaults() {
+    let folder = empty_folder("repeated-0.2");
+    copy_sweep("sweep", &folder);
+    let scenario = stored("scenario.json");
+    let explore = |folder: &Path| {
+        rcsim(&["explore", path(&scenario), "--seeds=6", "--resume-if-same", "--out", path(folder)])
+    };
+    let resumed = explore(&folder);
+    assert!(resumed.stderr.contains("rcsim 0.2.0 began this sweep"), "{}", resumed.stderr);
+
+    let fresh = empty_folder("repeated-0.2-fresh");
+    assert_eq!(explore(&fresh).code, resumed.code);
+    for file in ["sweep.json", "scenario.json", "results.jsonl"] {
+        assert_eq!(read(&folder.join("rcsim-0.2.0").join(file)), read(&stored("sweep").join(file)));
+        if file != "sweep.json" {
+            assert_eq!(read(&folder.join(file)), read(&fresh.join(file)), "{file}");
+        }
+    }
+    assert_eq!(explore(&folder).code, resumed.code, "the folder now has the sweep of this command");
 }

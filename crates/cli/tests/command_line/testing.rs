@@ -308,8 +308,10 @@ fn the_repeat_of_each_finding_has_its_outcome_and_passes_once_the_bug_is_fixed()
 fn resuming_a_search_of_an_earlier_version_moves_its_results_aside() {
     let folder = workplace("test-earlier");
     let stored = include_str!("../../../../tests/compatibility/0.5/search/test-runs.jsonl");
+    // Each release adds options of its own to the user's command.
+    let stored = stored.replacen(r#""--","python3","#, r#""--","python3","-u","#, 1);
     std::fs::create_dir_all(folder.join("old/failures")).unwrap();
-    std::fs::write(folder.join("old/test-runs.jsonl"), stored).unwrap();
+    std::fs::write(folder.join("old/test-runs.jsonl"), &stored).unwrap();
     let resume = "PATH=$PWD:$PATH rcsim test --resume old -- python3 -S shop.py";
     bash(&folder, "ln -s python python3", 0);
     assert_says(&bash(&folder, &format!("{resume} sets"), 2), &["the command differs"]);

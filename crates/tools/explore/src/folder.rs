@@ -27,7 +27,7 @@ use rcsim_process_api::Launcher;
 use rcsim_protocol::SharedSort;
 use rcsim_report::secrets::outgoing;
 use rcsim_report::shell;
-use rcsim_scenario::checksum;
+use rcsim_scenario::{Scenario, checksum};
 use thiserror::Error;
 
 use crate::gate::{Change, ChangeKind, Conclusion, EVIDENCE_FILE};
@@ -248,11 +248,12 @@ impl Folder {
 
     /// Opens the folder of a sweep to resume it, and returns its definition. The folder is locked, because two
     /// processes would overwrite each other's results. If the results are of another version, or of a guided search
-    /// without a verdict, they are moved aside ([`Folder::earlier`]) and every seed runs again.
+    /// without a verdict, they are moved aside ([`Folder::earlier`]) and every seed runs again. The sweep then takes the
+    /// `given` scenario, if the command has one.
     ///
     /// # Errors
     /// There is no sweep, another process uses it, or it cannot be read.
-    pub fn open(path: &Path) -> Result<(Folder, SweepDefinition), FolderError> {
+    pub fn open(path: &Path, given: Option<&Scenario>) -> Result<(Folder, SweepDefinition), FolderError> {
         Folder::open_to_read(path)?;
         let mut folder = Folder { store: Store::lock(path, LAYOUT, OtherVersion::MoveAside)? };
         // The definition is read again, because the previous owner of the lock may have written to it.
@@ -260,13 +261,15 @@ impl Folder {
         if description.method != Method::Guided {
             folder.store.require_version(&description.version, crate::VERSION)?;
         } else if description.version != crate::VERSION || !folder.has_verdict(&description)? {
-            let version = description.version.clone();
-            let path = with_suffix(&folder.store.path_for_version(&version), "-guided");
-            folder.store.move_aside(EarlierResults { version, is_guided: true, path })?;
+            folder.store.move_aside(&description.version, true)?;
             description.method = Method::Plain;
         }
         if folder.earlier().is_some() {
             write(&path.join(RESULTS), "")?;
+            if let Some(scenario) = given {
+                write(&path.join(SCENARIO), &outgoing::definition(&scenario.to_json()))?;
+                description.scenario = scenario.clone();
+            }
             crate::VERSION.clone_into(&mut description.version);
             // This is written last, because until then the folder belongs to the other version.
             write(&path.join(SWEEP), &description.to_json())?;

@@ -186,39 +186,46 @@ impl Store {
     pub(crate) fn require_version(&mut self, stored: &str, wanted: &str) -> Result<(), StoreError> {
         match self.other_version {
             _ if stored == wanted => Ok(()),
-            OtherVersion::MoveAside => {
-                let path = self.path_for_version(stored);
-                self.move_aside(EarlierResults { version: stored.to_owned(), is_guided: false, path })
-            }
+            OtherVersion::MoveAside => self.move_aside(stored, false),
             OtherVersion::Refuse => Err(StoreError::OtherVersion(self.path.clone())),
         }
     }
 
-    /// Where the results of a version go when they are moved aside.
-    pub(crate) fn path_for_version(&self, version: &str) -> PathBuf {
-        // The version comes from a file that may have been edited, and must not lead to another folder.
-        let is_plain = |letter: char| letter.is_ascii_alphanumeric() || ".-+".contains(letter);
-        let name = format!("rcsim-{}", version.replace(|letter| !is_plain(letter), "_"));
-        match self.layout {
-            Layout::File => with_suffix(&self.path, &format!(".{name}")),
-            Layout::Folder { .. } => self.path.join(name),
-        }
-    }
-
-    /// Moves all results to `earlier.path`. The store then counts as empty.
-    pub(crate) fn move_aside(&mut self, earlier: EarlierResults) -> Result<(), StoreError> {
+    /// Moves all results, which this version has made, to a new place. The store then counts as empty.
+    pub(crate) fn move_aside(&mut self, version: &str, is_guided: bool) -> Result<(), StoreError> {
+        let path = self.free_path_for(version, is_guided);
         match self.layout {
             // A locked file cannot be renamed without losing the lock, so its lines are copied.
-            Layout::File => append_copy(whole_lines(&self.read_text()?), &earlier.path)?,
+            Layout::File => write_copy(whole_lines(&self.read_text()?), &path)?,
             Layout::Folder { results, derived, shared } => {
                 // The results go last, because until then the folder belongs to the other version.
                 let moved = [derived, &[results]].concat();
-                move_files(&self.path, &earlier.path, &moved, shared)?;
+                move_files(&self.path, &path, &moved, shared)?;
             }
         }
         self.whole = 0;
-        self.earlier = Some(earlier);
+        self.earlier = Some(EarlierResults { version: version.to_owned(), is_guided, path });
         Ok(())
+    }
+
+    /// Where the results of a version go. Those that were moved aside before stay, so the name may get a number.
+    fn free_path_for(&self, version: &str, is_guided: bool) -> PathBuf {
+        // The version comes from a file that may have been edited, and must not lead to another folder.
+        let is_plain = |letter: char| letter.is_ascii_alphanumeric() || ".-+".contains(letter);
+        let version = version.replace(|letter| !is_plain(letter), "_");
+        let name = format!("rcsim-{version}{}", if is_guided { "-guided" } else { "" });
+        let first = match self.layout {
+            Layout::File => with_suffix(&self.path, &format!(".{name}")),
+            Layout::Folder { .. } => self.path.join(name),
+        };
+        let mut path = first.clone();
+        let mut number = 1;
+        // A folder without results is left by an interrupted move, which continues there.
+        while Store::to_read(&path, self.layout).results_path().exists() {
+            number += 1;
+            path = with_suffix(&first, &format!("-{number}"));
+        }
+        path
     }
 
     /// Checks that the launcher would start the program behind the results so far.
@@ -312,26 +319,26 @@ fn open_to_append(path: &Path) -> io::Result<File> {
     File::options().create(true).truncate(false).read(true).write(true).append(!cfg!(windows)).open(path)
 }
 
-/// Appends the lines, so that an earlier copy of the same name is not lost.
-fn append_copy(lines: &str, to: &Path) -> Result<(), StoreError> {
-    let mut file = File::options().create(true).append(true).open(to).map_err(failed("write", to))?;
+/// Writes the lines to a new file, and waits until they are on disk, because their source is emptied next.
+fn write_copy(lines: &str, to: &Path) -> Result<(), StoreError> {
+    let mut file = File::create_new(to).map_err(failed("write", to))?;
     file.write_all(lines.as_bytes()).and_then(|()| file.sync_all()).map_err(failed("write", to))
 }
 
-/// Moves and copies files to another folder. A moved file that is there already stays: an interrupted attempt has moved
-/// it, and the file of that name in `from` is new and empty.
+/// Copies and then moves files to another folder. A moved file that is there already stays, because an interrupted
+/// attempt has moved it.
 fn move_files(from: &Path, to: &Path, moved: &[&str], copied: &[&str]) -> Result<(), StoreError> {
     fs::create_dir_all(to).map_err(failed("make", to))?;
+    for name in copied {
+        let source = from.join(name);
+        fs::copy(&source, to.join(name)).map_err(failed("copy", &source))?;
+    }
     for name in moved {
         let source = from.join(name);
         let target = to.join(name);
         if source.exists() && !target.exists() {
             fs::rename(&source, &target).map_err(failed("move", &source))?;
         }
-    }
-    for name in copied {
-        let source = from.join(name);
-        fs::copy(&source, to.join(name)).map_err(failed("copy", &source))?;
     }
     Ok(())
 }
@@ -400,6 +407,22 @@ mod tests {
             let aside = &store.earlier().unwrap().path;
             assert!(aside.to_string_lossy().ends_with("rcsim-.._1"), "{}", aside.display());
             assert_eq!(whole_lines(&Store::to_read(aside, layout).read_text().unwrap()), "a\nb\n");
+        });
+    }
+
+    #[test]
+    fn results_that_were_moved_aside_before_stay_as_they_are() {
+        with_each_layout("twice", &|path, layout| {
+            let mut places = Vec::new();
+            for next_line in ["c", "d"] {
+                let mut store = Store::lock(path, layout, OtherVersion::MoveAside).unwrap();
+                store.require_version("1", "2").unwrap();
+                store.append(next_line).unwrap();
+                places.push(store.earlier().unwrap().path.clone());
+            }
+            for (place, lines) in places.iter().zip(["a\nb\n", "c\n"]) {
+                assert_eq!(whole_lines(&Store::to_read(place, layout).read_text().unwrap()), lines);
+            }
         });
     }
 }

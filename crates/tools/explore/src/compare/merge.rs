@@ -12,7 +12,7 @@ use crate::binary_record::BinaryRecord;
 use crate::limited::read_results;
 use crate::program_record::ProgramRecord;
 use crate::seeds::Seeds;
-use crate::store::whole_lines;
+use crate::store::{OtherVersion, whole_lines};
 use crate::stored::{AsText, OrDefault, decode};
 
 /// Adds the runs of these files to the file `out`. The seeds of the comparison span all that any part planned or ran.
@@ -52,7 +52,7 @@ pub fn merge(parts: &[PathBuf], out: &Path) -> Result<(Comparison, Compared, Pro
         join(&mut runs, more, part)?;
     }
     let (whole, version) = whole.expect("at least one file is merged");
-    let (mut file, present) = ResultsFile::open_for(&version, out, &whole)?;
+    let (mut file, present) = ResultsFile::open_for(&version, OtherVersion::Refuse, out, &whole)?;
     program.join(file.program().clone()).map_err(|it| other_program(out, it))?;
     join(&mut runs, present.clone(), out)?;
     let mut unwritten = Some(program.clone()).filter(|it| !it.is_empty());

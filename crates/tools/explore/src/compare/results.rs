@@ -138,27 +138,27 @@ pub(super) fn definition(comparison: &Comparison, version: &str) -> Value {
 }
 
 impl ResultsFile {
-    /// Opens a file, which may not exist yet, and reads the runs in it. If another version of rcsim began the same
-    /// comparison, its runs are moved aside ([`ResultsFile::earlier`]).
+    /// Opens a file, which may not exist yet, and reads the runs in it. If another version of rcsim began the file,
+    /// its runs are moved aside ([`ResultsFile::earlier`]), whatever they compared: that version may have read the same
+    /// command with other defaults, or written its scenarios differently.
     ///
     /// # Errors
     /// It is of another comparison, or cannot be used.
     pub fn open(path: &Path, comparison: &Comparison) -> Result<(ResultsFile, Compared), ResultsError> {
-        ResultsFile::open_for(crate::VERSION, path, comparison)
+        ResultsFile::open_for(crate::VERSION, OtherVersion::MoveAside, path, comparison)
     }
 
     /// Like [`ResultsFile::open`], for the runs of this version of rcsim.
     pub(super) fn open_for(
         version: &str,
+        other_version: OtherVersion,
         path: &Path,
         comparison: &Comparison,
     ) -> Result<(ResultsFile, Compared), ResultsError> {
         let name = path.display().to_string();
-        let mut store = Store::lock(path, Layout::File, OtherVersion::MoveAside)?;
+        let mut store = Store::lock(path, Layout::File, other_version)?;
         let mut text = store.read_text()?;
-        if let Some(other) = version_of(&text).filter(|other| other != version) {
-            // The runs of another comparison are refused, whichever version has made them.
-            read(whole_lines(&text), &definition(comparison, &other), &name)?;
+        if let Some(other) = version_of(whole_lines(&text)).filter(|other| other != version) {
             store.require_version(&other, version)?;
             text.clear();
         }
@@ -226,23 +226,21 @@ impl ResultsFile {
 /// The version of rcsim that began a file.
 pub(super) fn version_of(text: &str) -> Option<String> {
     let head: Value = serde_json::from_str(text.lines().next()?).ok()?;
-    head.get("comparison").and(head["version"].as_str()).map(str::to_owned)
+    if !(head["comparison"].is_u64() && head["variants"].is_array()) {
+        return None;
+    }
+    head["version"].as_str().map(str::to_owned)
 }
 
-/// Compares the scenarios by their meaning, because earlier releases wrote a plan without its origins.
-///
-/// Their clients also lacked the key `pacing`. A merge keeps the client that they meant then, whereas the same file now
-/// means today's default, so either reading may fit.
+/// Compares the scenarios by their meaning, because a merge writes those of an earlier release in today's form.
 fn has_same_variants(stored: &Value, definition: &Value) -> bool {
     let vocabulary = rcsim_runner::vocabulary();
-    let scenarios = |head: &Value, is_saved: bool| {
-        let parse = if is_saved { rcsim_scenario::parse_saved } else { rcsim_scenario::parse };
-        let variants = head["variants"].as_array()?.iter();
-        variants.map(|json| parse(&json.to_string(), "", &vocabulary).ok()).collect::<Option<Vec<_>>>()
+    let scenarios = |head: &Value| {
+        let parse = |json: &Value| rcsim_scenario::parse_saved(&json.to_string(), "", &vocabulary).ok();
+        head["variants"].as_array()?.iter().map(parse).collect::<Option<Vec<_>>>()
     };
-    let fits =
-        |is_saved| scenarios(stored, is_saved).is_some_and(|it| Some(it) == scenarios(definition, true));
-    stored["variants"] == definition["variants"] || fits(true) || fits(false)
+    stored["variants"] == definition["variants"]
+        || scenarios(stored).is_some_and(|it| Some(it) == scenarios(definition))
 }
 
 pub(super) fn read(text: &str, definition: &Value, path: &str) -> Result<Compared, ResultsError> {

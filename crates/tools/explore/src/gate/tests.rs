@@ -525,7 +525,7 @@ fn an_interrupted_gate_is_undecided_and_resumes_to_the_same_conclusion() {
     assert_eq!((gated.swept.stop, gated.conclusion.ended.name()), (SweepStop::Interrupted, "unknown"));
     drop(folder);
     for is_complete in [false, true] {
-        let (mut folder, _) = Folder::open(&scratch.0).expect("the folder opens");
+        let (mut folder, _) = Folder::open(&scratch.0, None).expect("the folder opens");
         let (gated, runs) = try_run(&gate, &ONE_JOB, Some(&mut folder), &mixed).expect("it runs");
         assert_eq!((as_stored(gated.conclusion), runs == 0), (as_stored(run(80, &mixed).0), is_complete));
     }

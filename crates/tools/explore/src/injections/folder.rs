@@ -121,15 +121,8 @@ impl SearchFolder {
         let Some(version) = stored.head["version"].as_str().filter(|it| *it != VERSION) else {
             return Ok(None);
         };
-        if command_in(&stored.head) != command_in(head) {
+        if command_without_options(&stored.head) != command_without_options(head) {
             return Err(other(folder, &"the command differs"));
-        }
-        let path = stored.store.path_for_version(version);
-        if Self::file_in(&path).exists() {
-            return Err(format!(
-                "{} has results already; move that folder away, and resume again",
-                path.display()
-            ));
         }
         stored.store.require_version(version, VERSION).map_err(in_words)?;
         Ok(stored.store.earlier().cloned())
@@ -269,6 +262,12 @@ fn in_words(error: StoreError) -> String {
 /// The user's command. In real time it is not in the scenario.
 fn command_in(head: &Value) -> Vec<&Value> {
     head["repeat"].as_array().into_iter().flatten().skip_while(|it| *it != "--").collect()
+}
+
+/// The words of the command that are the same in every release. Each release adds its own options to a test runner.
+fn command_without_options(head: &Value) -> Vec<&str> {
+    let words = command_in(head).into_iter().filter_map(Value::as_str);
+    words.filter(|word| !word.starts_with('-')).collect()
 }
 
 fn other(folder: &Path, why: &dyn std::fmt::Display) -> String {
