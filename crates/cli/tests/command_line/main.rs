@@ -92,6 +92,8 @@ mod overwriting;
 #[cfg(unix)]
 mod pages;
 mod passwords;
+#[path = "../../../../tests/support/patience.rs"]
+mod patience;
 #[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
 mod program_reports;
 #[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]

@@ -8,6 +8,8 @@ use std::time::Duration;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::{Value, json};
 
+use crate::patience::{PATIENCE, wait_for};
+
 /// Ten thousand instructions of it, between which a script cannot be interrupted, compare 40 GB byte by byte. It
 /// stays below the memory limit for scripts.
 const ENDLESS: &str =
@@ -34,7 +36,7 @@ impl Limited {
 
     fn connect(&self) -> TcpStream {
         let socket = TcpStream::connect(&self.address).expect("it listens");
-        socket.set_read_timeout(Some(Duration::from_secs(60))).expect("a time");
+        socket.set_read_timeout(Some(PATIENCE)).expect("a time");
         socket
     }
 
@@ -49,11 +51,7 @@ impl Limited {
     }
 
     fn exit_code(&mut self) -> Option<i32> {
-        let ended = (0..6_000).find_map(|_| {
-            std::thread::sleep(Duration::from_millis(10));
-            self.child.try_wait().expect("it is a child")
-        });
-        ended.expect("it ends").code()
+        wait_for(|| self.child.try_wait().expect("it is a child")).expect("it ends").code()
     }
 }
 

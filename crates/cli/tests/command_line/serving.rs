@@ -5,11 +5,11 @@ use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Stdio};
-use std::time::Duration;
 
 use serde_json::Value;
 
 use crate::binary::{command, rcsim};
+use crate::patience::{PATIENCE, wait_for};
 
 #[test]
 fn a_node_answers_on_the_printed_port_until_the_process_is_ended() {
@@ -61,8 +61,7 @@ impl Fixture {
         let mut command = command(&[&common, arguments].concat());
         let serving = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn();
         let mut serving = serving.expect("the binary starts");
-        let nodes = (0..2_000).find_map(|_| {
-            std::thread::sleep(Duration::from_millis(10));
+        let nodes = wait_for(|| {
             serde_json::from_str(&fs::read_to_string(&file).ok().filter(|text| text != earlier)?).ok()
         });
         let Some(nodes) = nodes else {
@@ -76,7 +75,7 @@ impl Fixture {
     fn order(&self, line: &str) -> String {
         let port = self.nodes["order_port"].as_u64().expect("a port");
         let mut client = TcpStream::connect(format!("127.0.0.1:{port}")).expect("the gateway listens");
-        client.set_read_timeout(Some(Duration::from_secs(60))).expect("a time");
+        client.set_read_timeout(Some(PATIENCE)).expect("a time");
         client.write_all(format!("{line}\r\n").as_bytes()).expect("the gateway reads");
         let mut reply = String::new();
         BufReader::new(client).read_line(&mut reply).expect("the gateway answers");
@@ -140,10 +139,7 @@ fn a_cluster_can_end_with_the_test_that_started_it() {
     assert_eq!(fixture.order("PING"), "+PONG");
     let Fixture { mut serving, .. } = fixture;
     drop(serving.stdin.take());
-    let ended = (0..1_000).find_map(|_| {
-        std::thread::sleep(Duration::from_millis(10));
-        serving.try_wait().expect("it is a child")
-    });
+    let ended = wait_for(|| serving.try_wait().expect("it is a child"));
     let Some(ended) = ended else {
         serving.kill().and_then(|()| serving.wait()).expect("it ends");
         panic!("it did not end with its input");

@@ -43,7 +43,9 @@ fn the_input_behind_a_blocked_command_is_dropped_with_its_client() {
     with_client(|ports| {
         let mut n1 = TestClient::connect(ports[0]).expect("n1 listens");
         let increment = "INCR {b}count\r\n";
-        for behind in [increment, &increment.repeat(200_000), "RCSIM TIME\r\n", "*x\r\n", "*2\r\n$3\r\nGE"] {
+        // More than the 10,000 commands at which the gateway stops reading from a client that is not blocked.
+        let many = increment.repeat(30_000);
+        for behind in [increment, &many, "RCSIM TIME\r\n", "*x\r\n", "*2\r\n$3\r\nGE"] {
             let mut worker = TestClient::connect(ports[0]).expect("n1 listens");
             let input = format!("ECHO first\r\nBRPOP {{b}}list 0\r\n{behind}");
             worker.socket.write_all(input.as_bytes()).expect("the gateway reads");

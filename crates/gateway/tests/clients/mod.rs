@@ -10,6 +10,8 @@ mod limits;
 mod lost_writes;
 mod mapped_addresses;
 mod membership;
+#[path = "../../../../tests/support/patience.rs"]
+mod patience;
 mod situations;
 mod snapshots;
 mod stage;
@@ -24,8 +26,7 @@ use rcsim_protocol::resp::ReplyDecoder;
 use rcsim_protocol::{Command, Reply};
 use rcsim_scenario::{ClientSpec, Scenario};
 
-/// Read timeout, so that a lost reply fails the test instead of blocking it.
-const READ_TIMEOUT: Duration = Duration::from_secs(20);
+use patience::{PATIENCE, wait_for};
 
 /// A client that waits for each reply.
 struct TestClient {
@@ -36,7 +37,7 @@ struct TestClient {
 impl TestClient {
     fn connect(port: u16) -> std::io::Result<TestClient> {
         let socket = TcpStream::connect(("127.0.0.1", port))?;
-        socket.set_read_timeout(Some(READ_TIMEOUT))?;
+        socket.set_read_timeout(Some(PATIENCE))?;
         Ok(TestClient { socket, decoder: ReplyDecoder::default() })
     }
 
@@ -80,8 +81,7 @@ impl TestClient {
 
 /// Waits for the effect of an action on another connection.
 fn eventually(what: &str, mut holds: impl FnMut() -> bool) {
-    let pause = || std::thread::sleep(Duration::from_millis(5));
-    assert!((0..12_000).inspect(|_| pause()).any(|_| holds()), "{what}");
+    wait_for(|| holds().then_some(())).expect(what);
 }
 
 fn scenario() -> Scenario {
@@ -237,7 +237,7 @@ fn a_half_closed_connection_gets_all_replies_and_a_closed_one_has_its_commands_e
         let mut n1 = TestClient::connect(ports[0]).expect("n1 listens");
         let mut is_there = |number: u32| n1.ask(&format!("GET {{b}}{number}")) == "y";
         // The commands went over different connections, so they may arrive with a delay.
-        assert!((0..20).all(|number| (0..100).any(|_| is_there(number))));
+        eventually("all keys are set", || (0..20).all(&mut is_there));
     });
 }
 
@@ -329,7 +329,7 @@ fn a_stall_of_the_gateway_does_not_set_the_clocks_back() {
         if simulated >= real {
             break;
         }
-        assert!(real < Duration::from_secs(60), "{simulated:?} were simulated in {real:?}");
+        assert!(real < PATIENCE, "{simulated:?} were simulated in {real:?}");
     }
 }
 

@@ -8,7 +8,7 @@ use rcsim_gateway::{BackgroundGateway, Gateway, NodeActivity, Pace};
 use rcsim_observe::Verdict;
 use rcsim_scenario::Scenario;
 
-use super::{READ_TIMEOUT, TestClient, scenario};
+use super::{PATIENCE, TestClient, scenario};
 
 pub(super) struct Stage(pub(super) BackgroundGateway);
 
@@ -71,7 +71,7 @@ impl Stage {
 /// Checks what becomes of a connect; `None` is success. The kernel answers at once if it answers at all.
 #[track_caller]
 pub(super) fn assert_connect(address: SocketAddr, expected: Option<ErrorKind>) {
-    let limit = if expected == Some(ErrorKind::TimedOut) { Duration::from_millis(30) } else { READ_TIMEOUT };
+    let limit = if expected == Some(ErrorKind::TimedOut) { Duration::from_millis(30) } else { PATIENCE };
     assert_eq!(TcpStream::connect_timeout(&address, limit).err().map(|error| error.kind()), expected);
 }
 
