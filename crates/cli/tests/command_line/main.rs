@@ -9,6 +9,7 @@
 //! | `answers` | the last lines of a report, checked against the history of the clients |
 //! | `widths` | many commands at a narrow terminal |
 //! | `exploring` | `rcsim explore`: threads, budgets, Ctrl-C, what is kept |
+//! | `false_alarms` | runs that must not fail, or not for that reason |
 //! | `stored_commands` | the commands that `--resume` and `merge` print after a scenario has changed |
 //! | `worst` | `rcsim explain` without options |
 //! | `asking` | `rcsim explain` and `rcsim diff` |
@@ -67,6 +68,7 @@ mod earlier_versions;
 mod earned;
 mod encodings;
 mod exploring;
+mod false_alarms;
 mod files;
 #[path = "../../../../tests/golden/compare.rs"]
 mod golden_file;

@@ -194,6 +194,9 @@ fn factors_in_words(run: &Summary, factors: &[Factor], has_details: bool) -> Str
 fn entry_in_words(run: &Summary, executions: &[Executed]) -> String {
     let start_ns = |it: &Executed| run.faults[it.fault].executions[it.round].start_ns;
     let first = executions[0];
+    // A restart without an effect, such as that of a server which is still shutting down, has restarted nothing.
+    let counts = |it: &&Executed| it.fault == first.fault || run.faults[it.fault].fired();
+    let executions = Vec::from_iter(executions.iter().filter(counts).copied());
     let last = executions[executions.len() - 1];
     let record = Record {
         at_ns: start_ns(&first),

@@ -11,7 +11,7 @@ use rcsim_protocol::settings::Release;
 use rcsim_protocol::{Series, Version};
 use rcsim_scenario::{
     Action, ActionKind, Entry, FailoverOption, FaultTimes, FaultUnit, Nemesis, NemesisFault, NodeOverride,
-    Origin, RequestFilter, Scenario, Span, StandaloneRole, Target, When,
+    Origin, RequestFilter, Scenario, Span, StandaloneRole, Target, When, restart_after,
 };
 use rcsim_world::{Identity, ServerError, Servers};
 
@@ -238,12 +238,20 @@ fn plan_faults(
         let Some(fault) = generator.generate(kind, &victims, Span::from_nanos(length_ns), &mut stream) else {
             continue;
         };
-        entries.push(entry(number, at_ns, fault.action));
-        entries.extend(fault.restart.map(|restart| entry(number, at_ns + length_ns, restart)));
+        let start = entry(number, at_ns, fault.action);
+        let restart = fault.restart.map(|restart| restart_entry(number, &start, length_ns, restart));
+        entries.extend([start].into_iter().chain(restart));
         victims.truncate(fault.victim_count);
         active.push(ActiveFault { until_ns: at_ns + length_ns, victims });
     }
     entries
+}
+
+/// The restart that ends a fault, at the same time as after a written `for`. A server may need longer to shut down than
+/// the fault lasts, so after a `stop` that time counts from the exit.
+fn restart_entry(number: usize, fault: &Entry, length_ns: u64, restart: Action) -> Entry {
+    let written = restart_after(fault, Span::from_nanos(length_ns)).expect("the fault has a target");
+    Entry { when: written.when, ..entry(number, 0, restart) }
 }
 
 fn pick_duration_ns(shortest: Span, longest: Span, stream: &mut Stream) -> u64 {

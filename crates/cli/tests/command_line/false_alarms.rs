@@ -1,0 +1,41 @@
+//! A run is not failed for something that the servers have done right, and a report blames only what has caused the harm.
+
+use serde_json::{Value, json};
+
+use crate::binary::{object, run_text};
+
+fn report(scenario: &Value, seed: u64) -> Value {
+    object(&run_text(&scenario.to_string(), &["--format=json", "--seed", &seed.to_string()]))
+}
+
+/// The save at the shutdown takes much longer than the fault.
+#[test]
+fn a_node_comes_back_after_a_random_stop_however_long_it_takes_to_exit() {
+    let scenario = json!({
+        "name": "x",
+        "cluster": { "settings": { "cluster-node-timeout": "2s" } },
+        "data": { "bytes": "1GB", "keys": 1_000_000 },
+        "nemesis": { "from": "1s", "to": "2s", "faults": { "stop": 1 }, "length": ["10ms", "20ms"], "nodes": "n4" },
+        "until": "20s",
+    });
+    let restart = &report(&scenario, 1)["faults"][1];
+    assert_eq!((&restart["kind"], &restart["fired"]), (&json!("restart"), &json!(true)), "{restart}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_cause_does_not_name_a_restart_that_had_no_effect() {
+    let scenario = json!({
+        "name": "x",
+        "cluster": { "replicas": 0, "settings": { "cluster-node-timeout": "1s" } },
+        "data": { "bytes": "1GB", "keys": 1_000_000 },
+        "timeline": [
+            { "at": "1s", "stop": "n1" },
+            { "at": "1010ms", "restart": "n1", "must-fire": false },
+        ],
+        "expect": [{ "longest-outage": "1s" }],
+        "until": "15s",
+    });
+    let text = run_text(&scenario.to_string(), &[]).stdout;
+    assert!(text.contains("(SIGTERM) at T+01.000s [stop-1]") && !text.contains("and restarted"), "{text}");
+}
