@@ -174,6 +174,7 @@ fn listed(catalogue: Catalogue, kind: &str, code: &str) -> Option<String> {
     let hyphenated = code.replace('_', "-");
     let other_spelling = match catalogue {
         Catalogue::Faults => action_word(code),
+        Catalogue::Invariants => invariant_with_part(code),
         Catalogue::Versions => Version::typed(code).map(Version::name),
         Catalogue::Settings => Settings::directive(&hyphenated).map(|directive| directive.name),
         _ => None,
@@ -181,6 +182,15 @@ fn listed(catalogue: Catalogue, kind: &str, code: &str) -> Option<String> {
     let id = other_spelling.unwrap_or(&hyphenated);
     let entry = list::entries(catalogue).into_iter().find(|entry| entry.id.eq_ignore_ascii_case(id))?;
     Some(format!("{}: {kind}\n{}", entry.id, entry.details()))
+}
+
+/// The invariant that a code such as `S10a` names a part of.
+fn invariant_with_part(code: &str) -> Option<&str> {
+    let (id, letter) = code.split_at_checked(code.len().checked_sub(1)?)?;
+    let invariants = list::entries(Catalogue::Invariants);
+    let invariant = invariants.iter().find(|entry| entry.id.eq_ignore_ascii_case(id))?;
+    let is_letter = letter.bytes().all(|byte| byte.is_ascii_alphabetic());
+    (is_letter && invariant.details().contains(&format!("({})", letter.to_ascii_lowercase()))).then_some(id)
 }
 
 fn diagnostic(code: &str) -> Option<String> {

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::binary::{object, run_text};
+use crate::binary::{object, rcsim, run_text};
 
 fn report(scenario: &Value, seed: u64) -> Value {
     object(&run_text(&scenario.to_string(), &["--format=json", "--seed", &seed.to_string()]))
@@ -38,4 +38,25 @@ fn a_cause_does_not_name_a_restart_that_had_no_effect() {
     });
     let text = run_text(&scenario.to_string(), &[]).stdout;
     assert!(text.contains("(SIGTERM) at T+01.000s [stop-1]") && !text.contains("and restarted"), "{text}");
+}
+
+/// The old master accepts a write after the promotion, and its other replica confirms it.
+#[test]
+fn wait_for_one_of_two_replicas_does_not_rule_out_a_loss_in_a_forced_failover() {
+    let scenario = json!({
+        "name": "x",
+        "cluster": { "replicas": 2, "version": "valkey-9.1" },
+        "clients": [{ "name": "a", "wait": { "replicas": 1, "timeout": "100ms" } }],
+        "timeline": [{ "at": "2s", "failover": "n4", "mode": "force" }],
+        "until": "4s",
+    });
+    let report = report(&scenario, 5);
+    assert_eq!(report["losses"][0]["cause"], "forced-failover");
+    assert_eq!(report["findings"], json!([]));
+}
+
+#[test]
+fn a_part_of_an_invariant_can_be_looked_up() {
+    assert!(rcsim(&["lookup", "S10a"]).stdout.starts_with("S10: an invariant"));
+    assert_eq!(rcsim(&["lookup", "S10z"]).code, 2);
 }

@@ -44,6 +44,10 @@ pub(super) struct Host {
     pub(super) disk: Disk,
     /// The stream that it last offered to a replica.
     offered: Option<u32>,
+    /// The streams that it has left, each with the time.
+    left: Vec<(u32, u64)>,
+    /// The stream that it followed until its last promotion.
+    promoted_from: Option<u32>,
     pub(super) paused_ns: u64,
     /// When the node's last process ended.
     pub(super) ended_ns: u64,
@@ -97,12 +101,22 @@ impl Hosts {
         Some(Position { stream: self[master].link.stream?, offset: node.offset() })
     }
 
-    /// How many replicas may have the stream of a master.
-    pub(super) fn followers(&self, stream: u32) -> usize {
-        self.hosts.iter().filter(|host| host.link.stream == Some(stream)).count().saturating_sub(1)
+    /// How many replicas WAIT must count to prove that each has a write which was sent at `since_ns`.
+    ///
+    /// A replica that has left the stream since then may be among the counted ones, in place of another. A promoted one
+    /// must be counted whenever it left, because its old master may continue to accept writes.
+    pub(super) fn followers(&self, stream: u32, since_ns: u64) -> usize {
+        let follows = |host: &&Host| {
+            let mut left_since = host.left.iter().rev().take_while(|(_, at_ns)| *at_ns >= since_ns);
+            host.link.stream == Some(stream)
+                || host.promoted_from == Some(stream)
+                || left_since.any(|(left, _)| *left == stream)
+        };
+        self.hosts.iter().filter(follows).count().saturating_sub(1)
     }
 
     pub(super) fn note(&mut self, place: Place, record: &Record, world: &dyn WorldView) {
+        let stream_before = self[place].link.stream;
         let at_ns = record.at_ns;
         self[place].disk.read_settings(place, world);
         self[place].disk.note(place, record, world);
@@ -115,6 +129,7 @@ impl Hosts {
             Event::Promoted { old_master, .. } => {
                 self.begin_stream(place, at_ns);
                 self[place].promoted_ns = Some(at_ns);
+                self[place].promoted_from = stream_before;
                 if let Some(replaced) = old_master.and_then(|node| world.place_of(node)) {
                     self[replaced].replaced_ns = Some(at_ns);
                 }
@@ -125,6 +140,9 @@ impl Hosts {
                     Link { stream, up_ns: at_ns, asked: self[place].link.asked, ..Link::default() };
             }
             _ => self[place].note(record),
+        }
+        if self[place].link.stream != stream_before {
+            self[place].left.extend(stream_before.map(|stream| (stream, at_ns)));
         }
     }
 

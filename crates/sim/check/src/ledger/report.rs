@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use rcsim_observe::{Loss, LossCause, Record};
 use rcsim_protocol::key_slot;
+use rcsim_protocol::phrases::agreeing;
 
 use super::key_writes::FirstWrite;
 use super::trail::Fate;
@@ -57,8 +58,10 @@ fn describe(loss: &Loss, count: u64) -> String {
     let waited =
         loss.replicas.filter(|count| *count > 0).map(|count| format!(", for which WAIT returned {count}"));
     let waited = waited.unwrap_or_default();
+    let writes_are = agreeing(count as usize, "write is", "writes are");
+    let first = agreeing(count as usize, "it", "the first");
     format!(
-        "{count} acknowledged writes are lost: {why} ({part}); the first is {command} {key} = {value}{waited}"
+        "{count} acknowledged {writes_are} lost: {why} ({part}); {first} is {command} {key} = {value}{waited}"
     )
 }
 

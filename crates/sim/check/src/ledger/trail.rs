@@ -62,9 +62,9 @@ impl Trail {
     ) -> Trail {
         let in_same_stream = by.filter(|by| history.hosts[*by].link.up_ns <= invoked_ns);
         let position = in_same_stream.and_then(|by| history.hosts.position(by, world));
-        let is_on_all_replicas = replicas
-            .zip(position)
-            .is_some_and(|(count, it)| count > 0 && count as usize >= history.hosts.followers(it.stream));
+        let is_on_all_replicas = replicas.zip(position).is_some_and(|(count, it)| {
+            count > 0 && count as usize >= history.hosts.followers(it.stream, invoked_ns)
+        });
         Trail {
             by,
             invoked_ns,

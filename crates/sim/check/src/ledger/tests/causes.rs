@@ -1,5 +1,7 @@
 //! Each allowed cause from both sides: with its evidence it is given, and in the same circumstances without it S10 fails.
 
+use rcsim_protocol::Offset;
+
 use super::*;
 
 /// Runs a story that loses one write, first as Redis may and then with a bug, and checks the two causes.
@@ -496,4 +498,41 @@ fn dv_59_an_atomic_migration_may_lose_only_what_its_source_took_after_giving_it_
         desk.assign(5 * SECOND, BindCause::Migration);
         desk
     });
+}
+
+/// The master has two replicas, of which one is promoted by force. WAIT has counted `replicas` for the last write.
+fn forced_failover_after_wait(replicas: u32, before_reply: &dyn Fn(&mut LedgerBench)) -> &'static str {
+    let mut desk = LedgerBench::new();
+    desk.event(SECOND, 0, Event::FullResync { offset: Offset(0) });
+    desk.event(SECOND, 4, Event::ReplicationUp { master: node(0), full: true, offset: Offset(0) });
+    before_reply(&mut desk);
+    desk.world.places[0].node.offset.0 += 1;
+    let write = operation((2 * SECOND, 4 * SECOND), OperationKind::Set(1), OperationOutcome::Written);
+    desk.answer(Operation {
+        key: KEY.into(),
+        answered_by: Some(Place(0)),
+        replicas: Some(replicas),
+        ..write
+    });
+    if desk.ledger.claims().owner_of(Slot::FIRST).is_some_and(|(owner, _)| owner == Place(0)) {
+        desk.failed_over(5 * SECOND, (3, 0), ManualFailoverKind::Force, 9);
+    }
+    desk.end(9 * SECOND)[0].1
+}
+
+#[test]
+fn wait_proves_that_a_replica_has_a_write_only_if_it_counts_the_former_replicas_too() {
+    let promoted_at = |at_ns: u64| {
+        move |desk: &mut LedgerBench| desk.failed_over(at_ns, (3, 0), ManualFailoverKind::Force, 9)
+    };
+    let other_restarts = |desk: &mut LedgerBench| {
+        desk.event(3 * SECOND, 4, Event::Crashed);
+        desk.event(3 * SECOND, 4, Event::Started { node: node(4), fresh: false });
+    };
+    let cases: [&dyn Fn(&mut LedgerBench); 3] = [&|_| (), &promoted_at(3 * SECOND), &other_restarts];
+    for (index, before_reply) in cases.into_iter().enumerate() {
+        assert_eq!(forced_failover_after_wait(1, before_reply), "forced-failover", "case {index}");
+        assert_eq!(forced_failover_after_wait(2, before_reply), "unknown", "case {index}");
+    }
+    assert_eq!(forced_failover_after_wait(1, &promoted_at(SECOND)), "forced-failover");
 }
