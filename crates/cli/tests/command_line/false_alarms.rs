@@ -60,3 +60,21 @@ fn a_part_of_an_invariant_can_be_looked_up() {
     assert!(rcsim(&["lookup", "S10a"]).stdout.starts_with("S10: an invariant"));
     assert_eq!(rcsim(&["lookup", "S10z"]).code, 2);
 }
+
+#[test]
+fn a_weakness_that_has_only_delayed_the_detection_is_not_blamed_for_a_dead_shard() {
+    let scenario = json!({
+        "name": "x",
+        "cluster": { "version": "redis-8", "masters": 4, "replicas": 0, "settings": { "cluster-node-timeout": "1s" } },
+        "timeline": [
+            { "at": "2s", "clock": { "node": "n4", "drift": "100000ppm" }, "for": "6s" },
+            { "at": "10700ms", "crash": "n3" },
+        ],
+        "until": "13s",
+    });
+    let report = report(&scenario, 1398);
+    assert_eq!(report["findings"][0]["weakness"], "FD-05");
+    assert_eq!(report["exit"], 5);
+    let verdict = report["verdict_text"].as_str().expect("a sentence");
+    assert!(verdict.starts_with("the run is inconclusive: slots are still down"), "{verdict}");
+}

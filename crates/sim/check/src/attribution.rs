@@ -129,7 +129,7 @@ impl Attributor {
             let disturbances = &scene.facts.disturbances;
             let is_undisturbed = disturbances.is_quiet() && disturbances.disturbed_ns() <= noticed_ns;
             let is_undisturbed = is_undisturbed || violation.is_due_despite_faults;
-            if is_undisturbed && violation.persists.as_ref().is_some_and(|persists| persists(scene)) {
+            if violation.check_again(scene) && is_undisturbed {
                 violation.miss.iter_mut().for_each(|miss| miss.by_ns += scene.now_ns - noticed_ns);
                 self.attribute(violation, scene);
             } else {
@@ -142,7 +142,9 @@ impl Attributor {
     /// that invariant is not judged.
     pub(crate) fn finish(&mut self, scene: Scene<'_>) {
         self.due_ns = None;
-        for Waiting { violation, explanation, mark, noticed_ns, .. } in std::mem::take(&mut self.waiting) {
+        for Waiting { mut violation, explanation, mark, noticed_ns, .. } in std::mem::take(&mut self.waiting)
+        {
+            violation.check_again(scene);
             if let Explanation::Exemption(name) = explanation {
                 self.not_judged(violation.invariant, format!("the run ended during an extra wait ({name})"));
             }
@@ -219,7 +221,8 @@ impl Attributor {
         at_ns: u64,
         scene: Scene<'_>,
     ) {
-        let Violation { invariant, mut places, text, case, effect, slot, key, crash, .. } = violation;
+        let Violation { invariant, mut places, text, case, effect, slot, key, crash, has_ended, .. } =
+            violation;
         places.shared_sort();
         places.dedup();
         let attribution = found.map(|(explanation, mark)| {
@@ -240,8 +243,15 @@ impl Attributor {
             let led_by = scene.facts.journal.leading_to(&places, at_ns);
             let id = invariant.id.to_owned();
             let kind = invariant.kind;
-            let facts =
-                FindingFacts { case, effect: Some(effect), slot, key, crash, ..FindingFacts::default() };
+            let facts = FindingFacts {
+                case,
+                effect: Some(effect),
+                slot,
+                key,
+                crash,
+                has_ended,
+                ..FindingFacts::default()
+            };
             self.attributions.extend(attribution.clone());
             self.findings.push(Finding {
                 id,

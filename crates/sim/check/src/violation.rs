@@ -48,6 +48,8 @@ pub(crate) struct Violation {
     pub(crate) persists: Option<Condition>,
     /// Whether the time limit also runs during faults, so that no fault excuses a state that persists.
     pub(crate) is_due_despite_faults: bool,
+    /// Whether that state was checked again, and had ended.
+    pub(crate) has_ended: bool,
     pub(crate) crash: Option<String>,
     detail: Option<Arc<dyn Any + Send + Sync>>,
 }
@@ -76,6 +78,7 @@ impl Violation {
             miss: None,
             persists: None,
             is_due_despite_faults: false,
+            has_ended: false,
             crash: None,
             detail: None,
         }
@@ -116,6 +119,12 @@ impl Violation {
         persists: impl Fn(Scene<'_>) -> bool + Send + Sync + 'static,
     ) -> Violation {
         Violation { persists: Some(Arc::new(persists)), ..self.late(since_ns, 0) }
+    }
+
+    /// Checks a state again, and returns whether it persists.
+    pub(crate) fn check_again(&mut self, scene: Scene<'_>) -> bool {
+        self.has_ended = self.persists.as_ref().is_none_or(|persists| !persists(scene));
+        !self.has_ended
     }
 
     pub(crate) fn despite_faults(self) -> Violation {

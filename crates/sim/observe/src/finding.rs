@@ -93,6 +93,8 @@ pub struct FindingFacts {
     pub rank: usize,
     /// The verdict that a missed expectation leads to; `None` if that follows from the kind of the finding.
     pub verdict: Option<Verdict>,
+    /// Whether a known weakness has only delayed something that has happened since.
+    pub has_ended: bool,
     /// Whether it is part of lasting harm that the scenario does not expect. A known weakness does not excuse that.
     pub is_lasting: bool,
 }

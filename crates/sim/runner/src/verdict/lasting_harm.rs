@@ -34,7 +34,7 @@ pub(crate) fn lasting_outage(
 }
 
 /// Takes the excuse of a known weakness from the crashes of servers, and from the findings that belong to an outage which
-/// the scenario does not expect.
+/// the scenario does not expect. A delay that has ended cannot be the reason why an outage continues.
 pub(crate) fn mark_lasting_findings(
     plan: &Scenario,
     findings: &mut [Finding],
@@ -55,6 +55,7 @@ pub(crate) fn mark_lasting_findings(
         let is_at_master = finding.places.iter().any(|place| masters.contains(place));
         let is_of_outage = unexpected.is_some_and(|outage| {
             !outage.is_healed
+                && !finding.facts.has_ended
                 && finding.at_ns >= outage.from_ns
                 && (finding.kind == FindingKind::Liveness || is_at_master)
         });
