@@ -279,7 +279,7 @@ fn binary_gate_passes_an_unchanged_build_and_confirms_and_shrinks_what_a_patch_a
     fs::write(place.0.join("word.json"), scenario).expect("a scratch file");
 
     let same = place.run("rcsim explore reply.json --server SERVER --baseline SERVER --seeds 1");
-    assert!(same.code == 0 && same.stdout.contains("both builds did not pass 1 seed"), "{same:?}");
+    assert!(same.code == 5 && same.stdout.contains("both builds did not pass 1 seed"), "{same:?}");
     let gate = "--server ./patched --baseline SERVER --shrink-runs 6";
     let ended = place.run(&format!("rcsim explore word.json {gate} --seeds 1 --out found"));
     assert!(
@@ -330,7 +330,7 @@ fn binary_gate_draws_no_setting_that_only_one_build_knows() {
     let ended = place.run(&format!(
         "rcsim explore --server SERVER --baseline ./patched --seed {seed} --seeds 1 --shrink-runs 0"
     ));
-    assert_eq!(ended.code, 0, "{ended:?}");
+    assert!(ended.code == 5 && ended.stdout.contains("verdict: not exercised"), "{ended:?}");
 }
 
 /// The "patch" rewords an error, which no event and no fingerprint shows.

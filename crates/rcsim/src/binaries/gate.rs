@@ -46,7 +46,8 @@ pub struct Gate {
 #[non_exhaustive]
 pub struct GateOutcome {
     /// `Violated` with a regression. `Unknown` with an unconfirmed failure, if only the patched build ended in an
-    /// error, or if the budget left no pair of runs or an open difference. Otherwise `Passed`.
+    /// error, or if the budget left no pair of runs or an open difference. `Vacuous` if the patch has changed no run,
+    /// unless [`Gate::require_same`] asks for that. Otherwise `Passed`.
     pub verdict: Verdict,
     /// The number of seeds that ran on both builds.
     pub pairs: u64,
@@ -254,9 +255,10 @@ mod tests {
     }
 
     #[test]
-    fn equal_builds_pass_although_both_fail_and_no_seeds_are_an_error() {
+    fn equal_builds_pass_only_as_a_refactoring_although_both_fail_and_no_seeds_are_an_error() {
         let gate = Gate::new(&scenario(), &Servers::default(), &Servers::default());
-        let outcome = gate.clone().seeds(3..=4).run().expect("the model runs");
+        assert_eq!(gate.clone().seeds(3..=3).run().expect("the model runs").verdict, Verdict::Vacuous);
+        let outcome = gate.clone().require_same().seeds(3..=4).run().expect("the model runs");
         assert_eq!((outcome.verdict, outcome.pairs), (Verdict::Passed, 2), "{outcome}");
         assert!(outcome.to_string().contains("both builds did not pass 2 seeds"), "{outcome}");
         assert!(matches!(gate.seeds(RangeInclusive::new(2, 1)).run(), Err(Error::Unsupported(_))));

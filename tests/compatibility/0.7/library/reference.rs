@@ -206,7 +206,10 @@ fn nodes_run_server_binaries() -> Tested {
     let scenario = rcsim::parse(SCENARIO)?;
     Simulation::from_scenario_with(&scenario, 1, &servers)?.check_servers()?;
     assert_eq!(binaries::run(&scenario, &Options::seeded(1), &servers)?.summary.verdict, Verdict::Passed);
-    assert_eq!(Gate::new(&scenario, &servers, &servers).seeds(1..=1).run()?.verdict, Verdict::Passed);
+    assert_eq!(
+        Gate::new(&scenario, &servers, &servers).require_same().seeds(1..=1).run()?.verdict,
+        Verdict::Passed
+    );
     strategies::hold_with(&Case { scenario, seed: 1 }, &servers).expect("the case holds");
     Ok(())
 }

@@ -33,7 +33,8 @@ Examples:
 pub(super) const EXPLORE_EXIT_CODES: &str = "\
 Exit codes: the exit code of the worst run; 6 if the --budget time ran out and no run failed;
 70 if rcsim panicked in a run; 130 after Ctrl-C. With --baseline: 0 no regression, also if the
---budget time ran out; 1 a regression; 6 undecided, such as a crash that could not be confirmed.";
+--budget time ran out; 1 a regression; 5 the patch changed no run; 6 undecided, such as a crash that
+could not be confirmed.";
 
 pub(super) const SHRINK_EXAMPLES: &str = "\
 Examples:

@@ -258,11 +258,12 @@ impl Conclusion {
         }
     }
 
-    /// Applies `--require-judged` and `--require-same`. With the latter, a patch is meant to change no run.
+    /// Applies `--require-judged` and `--require-same`. With the latter, a patch is meant to change no run. Without it,
+    /// runs that are all unchanged may never have reached the patch, and so earn no pass.
     pub(super) fn requiring(mut self, judged: bool, same: bool, swept: &Swept) -> Conclusion {
         if same && self.identical < self.compared {
             self.ended = self.ended.max(RunConclusion::Judged(Verdict::Violated));
-        } else if judged && (self.is_unchanged() && !same || !swept.tally.judgements.clauses().is_empty()) {
+        } else if (self.is_unchanged() && !same) || (judged && !swept.tally.judgements.clauses().is_empty()) {
             self.ended = self.ended.max(RunConclusion::Judged(Verdict::Vacuous));
         }
         self

@@ -134,10 +134,7 @@ impl GateReport<'_> {
             let kind = conclusion.ended.name().to_owned();
             let details = self.human(None, &Plain);
             checks.push(match self.exit_code() {
-                0 => Check {
-                    warning: (self.is_unexercised() || !self.concerns().is_empty()).then_some(message),
-                    ..check(name)
-                },
+                0 => Check { warning: (!self.concerns().is_empty()).then_some(message), ..check(name) },
                 _ => Check { failure: Some(FailedCheck { kind, message, details }), ..check(name) },
             });
         }
@@ -296,9 +293,7 @@ impl GateReport<'_> {
         let ended = self.gated.conclusion.ended;
         let concerns = self.concerns();
         let style = match ended {
-            RunConclusion::Judged(Verdict::Passed) if concerns.is_empty() && !self.is_unexercised() => {
-                Style::Good
-            }
+            RunConclusion::Judged(Verdict::Passed) if concerns.is_empty() => Style::Good,
             RunConclusion::Judged(Verdict::Violated) | RunConclusion::Bug => Style::Bad,
             RunConclusion::Judged(_) => Style::Doubt,
         };
@@ -312,7 +307,7 @@ impl GateReport<'_> {
         let conclusion = &self.gated.conclusion;
         conclusion.is_unchanged()
             && !self.definition.requires_same
-            && conclusion.ended <= RunConclusion::Judged(Verdict::Vacuous)
+            && conclusion.ended == RunConclusion::Judged(Verdict::Vacuous)
     }
 
     fn meaning(&self) -> String {
@@ -352,7 +347,10 @@ impl GateReport<'_> {
         } else if !conclusion.is_settled {
             format!("{none} {}", self.why_unfinished())
         } else if self.is_unexercised() {
-            format!("the patch changed nothing in {pairs}, so write a scenario that reaches it")
+            format!(
+                "the patch changed nothing in {pairs}, so write a scenario that reaches it, or add --require-same if \
+                 it is a refactoring"
+            )
         } else if self.definition.requires_same {
             format!("no difference in {pairs}")
         } else {

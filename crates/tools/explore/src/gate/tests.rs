@@ -150,16 +150,16 @@ fn mixed(side: Side, plan: u64, seed: u64) -> Shown {
 const MIXED: &str = "violated; regression S21: crash in 20; cure S8: epoch in 9";
 
 #[test]
-fn a_patch_that_changes_nothing_passes_however_red_the_base_is() {
+fn a_patch_that_changes_nothing_is_not_blamed_however_red_the_base_is() {
     let (conclusion, runs) = run(20, &|_, plan, _| showing(&[(CRASH, plan % 2 == 0), (LOSS, true)]));
-    assert_eq!((told(&conclusion).as_str(), conclusion.failing_on_both, runs), ("passed", 10, 40));
+    assert_eq!((told(&conclusion).as_str(), conclusion.failing_on_both, runs), ("vacuous", 10, 40));
 }
 
 #[test]
 fn a_gate_does_not_pass_on_runs_without_a_verdict() {
     const UNFINISHED: (Kind, &str) = (Kind::Inconclusive, "unknown");
     assert_eq!(told(&run(9, &|_, plan, _| showing(&[(UNFINISHED, plan > 4)])).0), "unknown");
-    assert_eq!(told(&run(9, &|_, plan, _| showing(&[(UNFINISHED, plan > 5)])).0), "passed");
+    assert_eq!(told(&run(9, &|_, plan, _| showing(&[(UNFINISHED, plan > 5)])).0), "vacuous");
     for rare in [UNFINISHED, (Kind::Weakness, "S21 as X-50")] {
         let once = move |side, plan, seed| showing(&[(rare, (side, plan, seed) == (Side::Patched, 3, 3))]);
         assert!(told(&run(9, &once).0).starts_with("unknown; unconfirmed"), "{rare:?}");
@@ -204,7 +204,7 @@ fn a_violation_that_the_base_shares_hides_no_second_one() {
         (2, 1, "violated; regression S12/2: violated 2 times or more in one run in 1"),
         (3, 2, "violated; regression S12/3: violated 3 times or more in one run in 1"),
         (3, 0, "violated; regression S12: stray keys in 1"),
-        (2, 2, "passed"),
+        (2, 2, "vacuous"),
     ] {
         let shows = move |side, _, _| violating(if side == Side::Patched { patched } else { base });
         assert_eq!(told(&run(1, &shows).0), expected);
@@ -256,7 +256,7 @@ fn a_gate_with_a_missing_pair_does_not_pass() {
     let loses: &Shows = &|side, plan, _| showing(&[(LOSS, side == Side::Patched && plan == 7)]);
     let nothing: &Shows = &|_, _, _| Shown::default();
     for (missing, shows, expected) in
-        [(5, loses, "unknown"), (9, nothing, "unknown"), (10, nothing, "passed")]
+        [(5, loses, "unknown"), (9, nothing, "unknown"), (10, nothing, "vacuous")]
     {
         let bench = Aborting(missing, Invented { shows, runs: AtomicU64::new(0), model: Servers::default() });
         let gated = schedule::run(&gate_of(&definition(9)), &bench, &ONE_JOB, None, &mut |_, _| ());
@@ -305,8 +305,9 @@ fn a_loss_that_no_single_plan_confirms_is_found_by_its_frequency() {
 
 #[test]
 fn only_a_much_longer_outage_is_a_regression() {
+    // Invented runs have no transcripts that could differ, so without a regression the patch is not exercised.
     for (patched_ms, verdict) in
-        [(5_400, Verdict::Passed), (5_600, Verdict::Violated), (u64::MAX, Verdict::Violated)]
+        [(5_400, Verdict::Vacuous), (5_600, Verdict::Violated), (u64::MAX, Verdict::Violated)]
     {
         let outage_us =
             move |side| if side == Side::Patched { patched_ms } else { 3_000 }.saturating_mul(1_000);
@@ -378,7 +379,8 @@ fn setbacks_that_vary_by_chance_pass_and_cost_few_trials() {
 #[test]
 fn a_patch_that_changes_no_run_is_not_exercised_unless_that_is_required() {
     for (requires_judged, requires_same, verdict) in [
-        (false, false, "verdict: not exercised (exit code 0)"),
+        (false, false, "verdict: not exercised (exit code 5)"),
+        (false, true, "verdict: passed (exit code 0): no difference"),
         (true, false, "verdict: not exercised (exit code 5)"),
         (true, true, "verdict: passed (exit code 0): no difference"),
     ] {
@@ -454,7 +456,7 @@ fn a_build_that_cannot_run_never_passes_for_the_patch() {
         try_run(&gate_of(&definition(50)), &ONE_JOB, None, &shows).map(|(gated, _)| told(&gated.conclusion))
     };
     assert_eq!(failing(Side::Patched, |seed| seed == 7).as_deref(), Ok("unknown"));
-    assert_eq!(failing(Side::Base, |seed| seed == 7).as_deref(), Ok("passed"));
+    assert_eq!(failing(Side::Base, |seed| seed == 7).as_deref(), Ok("vacuous"));
     for side in Side::BOTH {
         assert_eq!(
             failing(side, |seed| seed < 4),
