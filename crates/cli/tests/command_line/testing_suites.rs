@@ -156,7 +156,7 @@ fn a_client_without_cluster_support_is_told_what_works() {
         bash(&folder, &format!("rcsim test {options} -- ./python -S -c '{client}'"), code)
     };
     assert_says(&test("", 2), &["no cluster client", "--set cluster.masters=1"]);
-    assert_says(&test("--set cluster.masters=1 --shard 1/99", 0), &["when the reply is lost after INCR a"]);
+    assert_says(&test("--set cluster.masters=1 --shard 1/99", 5), &["when the reply is lost after INCR a"]);
 }
 
 #[test]

@@ -22,7 +22,8 @@ impl Test {
     /// # Errors
     /// The report, if a finding that is not [accepted](Test::accept) is a *wrong result*, *never recovers*, is for *review*,
     /// *depends* on what Redis does not guarantee, or is *flaky*. Giving up on an error, and advice on a client's settings,
-    /// are no failure. Another error if the test fails without faults, gets no request served, or has faults of its own.
+    /// are no failure, provided that some run with a fault reaches its end. Another error if the test fails without faults,
+    /// gets no request served, or has faults of its own.
     pub fn search(&self, mut body: impl FnMut(&mut Sim) -> Result + Send) -> Result {
         #[cfg(feature = "binaries")]
         if let Some(servers) = &self.servers {

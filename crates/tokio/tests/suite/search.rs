@@ -32,7 +32,9 @@ fn only_a_killable_host_is_killed_and_its_finding_repeats() -> Result {
         None => {}
     }
     let (passed, report) = run_self("spared");
-    assert!(passed && report.contains("not tried: killing app"), "{report}");
+    assert!(report.contains("not tried: killing app"), "{report}");
+    // The counter gives up at each of the other faults, which earns no pass although that is accepted.
+    assert!(!passed && report.contains("no run that a fault affected reached its end"), "{report}");
     let (passed, report) = run_self("killed");
     assert!(!passed && report.contains(".accept(\"wrong result: counted twice (INCR b)\")"), "{report}");
     let command = report.lines().find_map(|line| line.strip_prefix("  repeat: ")).expect(&report);

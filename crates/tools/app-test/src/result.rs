@@ -68,6 +68,8 @@ pub struct Failure {
     pub(crate) harm: Option<String>,
     /// Whether the command has printed the failure that `line` quotes.
     pub(crate) has_quote: bool,
+    /// Whether the command has passed, so that only the record shows the harm.
+    pub(crate) has_passed: bool,
     pub(crate) test: Option<String>,
     /// That test with its file and its suites. Earlier versions have not stored it.
     pub(crate) full_test: Option<String>,
@@ -130,6 +132,14 @@ impl InjectionResult {
     /// Its failure, if it has one.
     pub fn failure(&self) -> Option<&Failure> {
         if let InjectionResult::Failed(failure) = self { Some(failure) } else { None }
+    }
+
+    /// Whether a fault has affected the command, and it has still come to its checks. They have then passed, or they have
+    /// failed with no failed request to blame. After any other failure, the rest of the command is untested.
+    pub(crate) fn has_reached_end(&self) -> bool {
+        let has_result =
+            |it: &Failure| it.has_passed || matches!(it.outcome, Outcome::WrongResult | Outcome::Depends);
+        *self == InjectionResult::Passed || self.failure().is_some_and(has_result)
     }
 
     /// Whether another run has the same outcome. Its message may have random parts.
@@ -198,6 +208,7 @@ impl Failure {
             "occasion": self.occasion,
             "harm": self.harm,
             "has_quote": self.has_quote,
+            "has_passed": self.has_passed,
             "test": self.test,
             "message": self.line,
             "place": self.place,
@@ -226,6 +237,8 @@ impl Failure {
             occasion: text("occasion")?,
             harm: text("harm"),
             has_quote: json["has_quote"] != false,
+            // Results up to rcsim 0.7 only say whether the command has printed a failure.
+            has_passed: json["has_passed"].as_bool().unwrap_or(json["has_quote"] == false),
             test: text("test"),
             line: text("message")?,
             place: text("place"),

@@ -11,8 +11,8 @@ use super::facts::{Evidence, Facts};
 use super::names::{self, Names};
 use super::record::Record;
 use super::rules::{Rule, Subject};
-use crate::Failure;
 use crate::fault::Fault;
+use crate::{Ending, Failure};
 
 const REQUEST_LINES: usize = 6;
 const NOTHING_TO_COPE_WITH: &str =
@@ -47,6 +47,7 @@ pub(super) fn failure<'a>(rule: &Rule, record: &Record<'a>, facts: &mut Facts<'_
         rule: Some(rule.name.to_owned()),
         occasion,
         has_quote: quoted.is_some(),
+        has_passed: record.run.ending == Ending::Passed,
         test: quoted.and_then(|it| it.test.as_deref()).map(shown),
         full_test: quoted.and_then(|it| names::full_test_name(it, &record.secrets)),
         line: quoted.map(|it| shown(&quote(it))).or(harm.clone()).unwrap_or_default(),

@@ -100,8 +100,8 @@ fn fail_on_decides_which_findings_count_whether_or_not_the_search_has_finished()
     for (results, exits) in [
         (vec![InjectionResult::Passed], [0, 0, 0]),
         (vec![check("lost-write")], [0, 0, 5]),
-        (vec![failure_in("gave-up", "ConnectionError: closed")], [0, 0, 5]),
-        (vec![check("failed-check")], [0, 5, 5]),
+        (vec![InjectionResult::Passed, failure_in("gave-up", "ConnectionError: closed")], [0, 0, 5]),
+        (vec![InjectionResult::Passed, check("failed-check")], [0, 5, 5]),
         (vec![check("failed-check"), check("nothing-to-cope")], [1, 1, 1]),
         (vec![failure_in("never-ends", "")], [1, 1, 1]),
         (vec![InjectionResult::Passed, flaky.clone()], [0, 0, 5]),
@@ -138,6 +138,31 @@ fn giving_up_and_advice_pass_by_default_but_a_test_that_was_cut_short_does_not()
             assert!(verdict.exit_code() == exit && reason.contains(words), "{rule}: {reason}");
             assert_eq!(Report { fail_on: Some(FailOn::Any), ..report }.verdict().0.exit_code(), 5, "{rule}");
         });
+    }
+}
+
+#[test]
+fn a_search_passes_only_if_a_run_that_a_fault_affected_has_reached_its_end() {
+    let gave_up = failure_in("gave-up", "ConnectionError: closed");
+    let harm_in_a_pass = failure_in("ran-twice", PASSES);
+    let everything = "gave up*\nreview*\nadvice*\ndepends*";
+    for (other, exit) in [
+        (gave_up.clone(), 5),
+        (InjectionResult::NotMet, 5),
+        (failure_in("failed-check", "AssertionError: no"), 5),
+        (failure_in("old-addresses", "ConnectionError: closed"), 5),
+        (failure_in("lost-write", "AssertionError: no"), 0),
+        (harm_in_a_pass, 0),
+        (InjectionResult::Passed, 0),
+    ] {
+        let stored = InjectionResult::from_json(&other.to_json()).unwrap();
+        for (fail_on, accepted) in [(None, everything), (Some(FailOn::Wrong), "")] {
+            with_report(&[gave_up.clone(), stored.clone()], accepted, true, |report| {
+                let report = Report { fail_on, ..report };
+                assert_eq!(report.verdict().0.exit_code(), exit, "{fail_on:?}: {other:?}");
+                assert_eq!(report.checks().iter().any(|it| it.failure.is_some()), exit != 0);
+            });
+        }
     }
 }
 

@@ -82,13 +82,6 @@ impl Report<'_> {
     fn chosen_verdict(&self, fail_on: FailOn) -> (Verdict, String) {
         let option = format!("--fail-on {}", fail_on.word());
         let counting = self.findings.iter().filter(|it| self.counts(it)).count();
-        // A run that a flaky test or a timeout has ended may not have reached the checks of its fault.
-        let is_evidence = |result: &InjectionResult| {
-            *result == InjectionResult::Passed
-                || result
-                    .failure()
-                    .is_some_and(|it| !matches!(it.outcome, Outcome::Flaky | Outcome::CutShort))
-        };
         if self.new_findings().any(|it| it.failure.outcome.is_bug()) {
             self.verdict_of_finished_runs()
         } else if counting > 0 {
@@ -97,14 +90,34 @@ impl Report<'_> {
             self.verdict_of_finished_runs()
         } else if self.results.is_empty() && self.due > 0 {
             (Verdict::Unknown, "no fault was tried".to_owned())
-        } else if !self.results.values().any(is_evidence) {
-            (Verdict::Vacuous, "no run shows how the application copes with a fault".to_owned())
+        } else if let Some(reason) = self.why_no_pass_is_earned() {
+            (Verdict::Vacuous, reason)
         } else {
             let others = match self.findings.len() {
                 0 => String::new(),
                 count => format!(", only {}", counted(count, "lesser or accepted one")),
             };
             (Verdict::Passed, format!("no finding for {option}{others}"))
+        }
+    }
+
+    /// What a search lacks although none of its findings counts. It holds with and without `--fail-on`.
+    fn why_no_pass_is_earned(&self) -> Option<String> {
+        // A repeat asks only about its one fault, to which giving up is a proper answer.
+        let answers_repeat = |it: &Failure| {
+            self.outline.is_repeat && !matches!(it.outcome, Outcome::Flaky | Outcome::CutShort)
+        };
+        let is_evidence =
+            |it: &InjectionResult| it.has_reached_end() || it.failure().is_some_and(answers_repeat);
+        if self.results.values().all(|it| *it == InjectionResult::NotMet) {
+            Some("the application met none of the faults".to_owned())
+        } else if !self.results.values().any(is_evidence) {
+            Some(
+                "no run that a fault affected reached its end, so let a test retry until the fault is over"
+                    .to_owned(),
+            )
+        } else {
+            None
         }
     }
 
@@ -159,8 +172,8 @@ impl Report<'_> {
         let met = self.results.values().filter(|it| **it != InjectionResult::NotMet).count();
         let (_, rows) = self.table();
         let untested = rows.iter().filter(|(_, cells)| cells.iter().min() == Some(&Cell::NotMet)).count();
-        if met == 0 {
-            (Verdict::Vacuous, "the application met none of the faults".to_owned())
+        if let Some(reason) = self.why_no_pass_is_earned() {
+            (Verdict::Vacuous, reason)
         } else if untested > 0 {
             (Verdict::Vacuous, format!("no fault reached {} of request", counted(untested, "kind")))
         } else if self.new_findings().next().is_some() {
