@@ -111,8 +111,10 @@ fn a_server_beside_a_cluster_serves_and_its_keys_are_not_taken_for_the_clusters(
         &["the server single, a Redis without a cluster"],
     );
 
-    let report =
-        search(&folder, "--standalone --port 7000 --fail-on wrong --shard 1/99", "uses_both 6379 7000", 0);
+    let options = "--standalone --port 7000 --fail-on wrong --shard 1/99";
+    let report = search(&folder, &format!("{options} --write-expected known.txt"), "uses_both 6379 7000", 5);
+    assert_eq!(report["untested_servers"], json!(["e1"]));
+    search(&folder, &format!("{options} --expect known.txt"), "uses_both 6379 7000", 0);
     assert_eq!(report["not_judged"][0], "what the program does on the standalone e1");
     assert!(
         report["not_tried"].as_array().unwrap().contains(&"faults of the standalone e1".into()),

@@ -36,6 +36,9 @@ pub struct Application {
     pub gaps: Vec<Gap>,
     /// The paths of the files that a program has written, and that were not kept.
     pub discarded_files: Vec<String>,
+    /// The names of the servers that it has connected to, and whose requests are missing from the record: standalone ones
+    /// beside a cluster or another server.
+    pub unrecorded_servers: Vec<String>,
     /// The record of its requests. Its type is internal.
     pub requests: RequestLog,
     /// The lines that the reporter of `rcsim test` has written in a test runner, each after its virtual time in ns.

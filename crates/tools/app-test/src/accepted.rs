@@ -14,15 +14,18 @@ const HEAD: &str = "# The accepted findings of `rcsim test`. A * at the end of a
 const EARLIER_HEAD: &str =
     "# Findings of `rcsim test` that do not fail it. A * at the end of a line stands for any text.";
 
+/// Before the name of a server that the program may use although it gets no fault.
+const UNTESTED_START: &str = "not tested: ";
 const LIMIT_START: &str = "limit:";
 const LIMIT_COMMENT: &str =
     "# The search that wrote this file got only this far. Remove the next line to let later ones go further.";
 
-/// Each line is the ID of a finding, or its beginning and a `*`. A line that begins with `#` is a comment, and one
-/// line may have a [`RunLimit`].
+/// Each line is the ID of a finding, or its beginning and a `*`. A line that begins with `#` is a comment, one
+/// line may have a [`RunLimit`], and a line `not tested: NAME` accepts a server that gets no fault.
 #[derive(Clone, Debug, Default)]
 pub struct Accepted {
     lines: Vec<String>,
+    untested_servers: Vec<String>,
     limit: Option<RunLimit>,
     is_of_earlier_release: bool,
 }
@@ -62,11 +65,14 @@ impl Accepted {
     pub fn parse(text: &str) -> Result<Accepted, (usize, String)> {
         let titles = Outcome::ALL.map(|outcome| outcome.title(""));
         let mut lines = Vec::new();
+        let mut untested_servers = Vec::new();
         let mut limit = None;
         for (line, number) in text.replace("\r\n", "\n").split(['\n', '\r']).zip(1..) {
             let line = Vec::from_iter(line.split_whitespace()).join(" ");
             if titles.iter().any(|title| line.starts_with(title)) {
                 lines.push(line);
+            } else if let Some(server) = line.strip_prefix(UNTESTED_START) {
+                untested_servers.push(server.to_owned());
             } else if line.starts_with(LIMIT_START) {
                 let why = "a limit has the form `limit: 300 runs with --budget 5min`";
                 limit = Some(RunLimit::parse(&line).ok_or((number, why.to_owned()))?);
@@ -74,7 +80,7 @@ impl Accepted {
                 return Err((number, format!("a finding begins with one of: {}", titles.join(", "))));
             }
         }
-        Ok(Accepted { lines, limit, is_of_earlier_release: text.contains(EARLIER_HEAD) })
+        Ok(Accepted { lines, untested_servers, limit, is_of_earlier_release: text.contains(EARLIER_HEAD) })
     }
 
     /// The number of runs after which a search with this budget stops; `None` if it goes as far as it can.
@@ -92,15 +98,24 @@ impl Accepted {
         self.is_of_earlier_release
     }
 
-    /// The text of a file that accepts these findings. It keeps its `earlier` text, which may be empty, apart from the limit.
-    pub fn text_for(findings: &[Finding<'_>], earlier: &str, limit: Option<RunLimit>) -> String {
+    /// The text of a file that accepts these findings and untested servers. It keeps its `earlier` text, which may be empty,
+    /// apart from the limit.
+    pub fn text_for(
+        findings: &[Finding<'_>],
+        untested_servers: &[String],
+        earlier: &str,
+        limit: Option<RunLimit>,
+    ) -> String {
         // The new findings are those of today's default cluster.
         let start = if earlier.is_empty() { HEAD } else { &earlier.replace(EARLIER_HEAD, HEAD.trim_end()) };
         let kept =
             start.trim_end().lines().filter(|line| !line.starts_with(LIMIT_START) && *line != LIMIT_COMMENT);
         let mut text = String::from_iter(kept.flat_map(|line| [line, "\n"]));
         let mut known = BTreeSet::from_iter(earlier.lines());
-        for id in findings.iter().flat_map(|it| &it.ids) {
+        let servers = Vec::from_iter(untested_servers.iter().map(|name| Accepted::line_for_server(name)));
+        for id in
+            findings.iter().flat_map(|it| it.ids.iter().copied()).chain(servers.iter().map(String::as_str))
+        {
             if known.insert(id) {
                 text += &format!("{id}\n");
             }
@@ -109,6 +124,15 @@ impl Accepted {
             text += &format!("{LIMIT_COMMENT}\n{}\n", limit.line());
         }
         text
+    }
+
+    /// The line that accepts a server which gets no fault.
+    pub(crate) fn line_for_server(name: &str) -> String {
+        format!("{UNTESTED_START}{name}")
+    }
+
+    pub(crate) fn covers_server(&self, name: &str) -> bool {
+        self.untested_servers.iter().any(|accepted| accepted == name)
     }
 
     pub(crate) fn covers(&self, failure: &Failure) -> bool {
@@ -174,12 +198,12 @@ mod tests {
     fn a_limit_holds_up_to_its_budget_and_a_resumed_search_replaces_it() {
         let budget = Span::from_secs(300);
         let most_runs = |text: &str, budget| Accepted::parse(text).unwrap().most_runs(budget);
-        let first = Accepted::text_for(&[], "", Some(RunLimit { runs: 1, budget }));
+        let first = Accepted::text_for(&[], &[], "", Some(RunLimit { runs: 1, budget }));
         assert_eq!(most_runs(&first, budget), Some(1));
         assert_eq!(most_runs(&first, Span::from_secs(301)), None);
-        let second = Accepted::text_for(&[], &first, Some(RunLimit { runs: 1_200, budget }));
+        let second = Accepted::text_for(&[], &[], &first, Some(RunLimit { runs: 1_200, budget }));
         assert_eq!(most_runs(&second, Span::from_secs(60)), Some(1_200));
-        assert_eq!(Accepted::text_for(&[], &second, None), HEAD);
+        assert_eq!(Accepted::text_for(&[], &[], &second, None), HEAD);
         for wrong in ["limit: 0 runs with --budget 5min", "limit: 7 runs", "limit: 7 runs with --budget soon"]
         {
             assert_eq!(Accepted::parse(wrong).unwrap_err().0, 1, "{wrong}");

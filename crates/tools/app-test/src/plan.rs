@@ -141,6 +141,7 @@ impl Search {
         search.outline.injections = search.injections.iter().map(faults).collect();
         search.outline.requests = calls.len() as u64;
         search.outline.not_tried = limits.not_tried();
+        search.outline.untested_servers = limits.untested_servers();
         search.outline.conditions = conditions(base, calm, abilities.backend);
         Some(search)
     }

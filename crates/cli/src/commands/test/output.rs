@@ -93,8 +93,9 @@ impl ExpectedFile {
         Ok(ExpectedFile { destination: Destination::open(path, OutputKind::New)?, earlier: String::new() })
     }
 
-    fn write(self, report: &Report<'_>, limit: Option<RunLimit>) -> Result<(), CommandError> {
-        self.destination.write(&Accepted::text_for(&report.findings, &self.earlier, limit))
+    fn write(self, report: &Report<'_>, searched: &Searched<'_>) -> Result<(), CommandError> {
+        let servers = searched.outline.untested_servers();
+        self.destination.write(&Accepted::text_for(&report.findings, servers, &self.earlier, searched.limit))
     }
 }
 
@@ -126,7 +127,7 @@ impl Output {
         rerun: Option<Rerun<'_>>,
         terminal: &Terminal,
     ) -> Result<Exit, CommandError> {
-        let Searched { outline, results, due, limit } = *searched;
+        let Searched { outline, results, due, .. } = *searched;
         let mut report = Report::new(outline, results, due, &self.accepted);
         // A job that was cancelled must not leave a green report.
         if !interrupt::was_pressed() {
@@ -162,7 +163,7 @@ impl Output {
         }?;
         let written = self
             .to_accept
-            .map_or(Ok(()), |file| file.write(&report, limit))
+            .map_or(Ok(()), |file| file.write(&report, searched))
             .and_then(|()| {
                 self.page.map_or(Ok(()), |file| Page { file, title: &title, rerun }.write(&report, terminal))
             })

@@ -25,8 +25,8 @@ Examples:
 pub(super) const EXIT_CODES: &str = "\
 Exit codes: 0 passed; 1 a bug: a wrong result, or it never recovers; 2 invalid arguments, or the command fails
 without faults or sends no request; 4 a bug did not repeat; 5 no certain bug, but something to review, a test that ended
-before its fault, a flaky one, or a need for what Redis does not guarantee; also if no run with a fault reached its end;
-6 the budget ran out without --fail-on, or a run could not be judged; 130 after Ctrl-C.";
+before its fault, a flaky one, or a need for what Redis does not guarantee; also if no run with a fault reached its end,
+or a server that it uses got no fault; 6 the budget ran out without --fail-on, or a run could not be judged; 130 after Ctrl-C.";
 
 #[derive(Clone, Debug, Args)]
 #[command(mut_arg("words", |it| it.required(true)))]

@@ -68,6 +68,8 @@ pub(crate) struct Application {
     gaps: Vec<Gap>,
     /// A refusal at one of them is no gap: the program has only waited for its own server.
     own_ports: Vec<u16>,
+    /// The servers that it has connected to, and whose requests are not recorded.
+    unrecorded_servers: Vec<String>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -101,6 +103,7 @@ impl Application {
             test_report: Vec::new(),
             gaps: Vec::new(),
             own_ports: Vec::new(),
+            unrecorded_servers: Vec::new(),
         }
     }
 
@@ -283,6 +286,7 @@ impl Application {
         described.requests = io.requests.log(self.host);
         described.gaps.clone_from(&self.gaps);
         described.gaps.retain(|gap| !matches!(gap, Gap::Service(to) if to.ip().is_loopback() && self.own_ports.contains(&to.port())));
+        described.unrecorded_servers.clone_from(&self.unrecorded_servers);
         described.notes.clone_from(&self.notes);
         described.installation.clone_from(&self.installation);
         described.failed_children.clone_from(&self.failed_children);

@@ -124,6 +124,13 @@ impl<'a> Limits<'a> {
         all
     }
 
+    /// Faults are aimed at recorded requests, so a server whose requests are not recorded gets none.
+    pub(super) fn untested_servers(&self) -> Vec<String> {
+        let mut names = servers_beside(self.base);
+        names.retain(|name| self.calm.applications.iter().any(|it| it.unrecorded_servers.contains(name)));
+        names
+    }
+
     fn lacks_replica(&self) -> bool {
         masters(self.calm).any(|master| !has_replica(master, self.calm))
     }

@@ -21,6 +21,8 @@ pub struct Outline {
     pub(crate) not_tried: Vec<String>,
     /// The harm that the record of this search cannot show.
     pub(crate) not_judged: Vec<String>,
+    /// The servers that the program uses, and that get no fault. Results up to rcsim 0.7 name none.
+    pub(crate) untested_servers: Vec<String>,
     pub(crate) is_repeat: bool,
     pub(crate) has_early_ends: bool,
 }
@@ -29,6 +31,11 @@ impl Outline {
     /// The number of injections.
     pub fn injection_count(&self) -> usize {
         self.injections.len()
+    }
+
+    /// The servers that the program uses, and that get no fault.
+    pub fn untested_servers(&self) -> &[String] {
+        &self.untested_servers
     }
 
     /// Whether the search only repeats a saved finding.
@@ -66,6 +73,7 @@ impl Outline {
             "injections": Value::from_iter(self.injections.iter().map(faults)),
             "not_tried": self.not_tried,
             "not_judged": self.not_judged,
+            "untested_servers": self.untested_servers,
             "is_repeat": self.is_repeat,
             "has_early_ends": self.has_early_ends,
         })
@@ -91,6 +99,7 @@ impl Outline {
             injections,
             not_tried,
             not_judged: texts(&json["not_judged"]).unwrap_or_default(),
+            untested_servers: texts(&json["untested_servers"]).unwrap_or_default(),
             is_repeat: json["is_repeat"] == true,
         })
     }

@@ -55,6 +55,7 @@ impl Report<'_> {
             "runs": Value::from_iter(self.outline.injections.iter().enumerate().map(run)),
             "not_tried": self.outline.not_tried,
             "not_judged": self.outline.not_judged,
+            "untested_servers": self.outline.untested_servers,
         })
     }
 

@@ -53,7 +53,7 @@ fn one_resent_command_is_one_finding_with_its_tests_and_another_command_is_anoth
 fn a_written_line_accepts_only_its_own_test_and_an_old_one_all_with_a_warning() {
     let results = [ran_twice("INCR a", "a.py::test_once"), ran_twice("INCR b", "b.py::test_once")];
     let written =
-        with_report(&results[..1], "", true, |report| Accepted::text_for(&report.findings, "", None));
+        with_report(&results[..1], "", true, |report| Accepted::text_for(&report.findings, &[], "", None));
     let old = "wrong result: test_once: assert # == #";
     for (accepted, count, exit, warnings) in
         [(&*written, 1, 0, 0), (&written, 2, 1, 0), (old, 1, 0, 0), (old, 2, 0, 1)]
@@ -162,6 +162,24 @@ fn a_search_passes_only_if_a_run_that_a_fault_affected_has_reached_its_end() {
                 assert_eq!(report.verdict().0.exit_code(), exit, "{fail_on:?}: {other:?}");
                 assert_eq!(report.checks().iter().any(|it| it.failure.is_some()), exit != 0);
             });
+        }
+    }
+}
+
+#[test]
+fn a_used_server_without_faults_keeps_a_search_from_passing_until_it_is_accepted() {
+    let untested_servers = vec!["cache".to_owned()];
+    let written = Accepted::text_for(&[], &untested_servers, "", None);
+    let kinds = vec!["SET a".to_owned()];
+    let injections = vec![vec![(Fault::ReplyLost, 0)]];
+    let planned = Outline { kinds, injections, untested_servers, ..Outline::default() };
+    let outline = Outline::from_json(&planned.to_json()).unwrap();
+    let results = Results::from([(0, InjectionResult::Passed)]);
+    for (accepted, exit) in [("", 5), ("not tested: other", 5), (&written, 0)] {
+        let accepted = Accepted::parse(accepted).unwrap();
+        for fail_on in [None, Some(FailOn::Wrong)] {
+            let report = Report { fail_on, ..Report::new(&outline, &results, 1, &accepted) };
+            assert_eq!(report.verdict().0.exit_code(), exit, "{fail_on:?}: {accepted:?}");
         }
     }
 }

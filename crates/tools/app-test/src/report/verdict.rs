@@ -6,7 +6,7 @@ use rcsim_observe::Verdict;
 use rcsim_protocol::phrases::counted;
 
 use super::{Cell, Finding, Report};
-use crate::{Failure, InjectionResult, Outcome};
+use crate::{Accepted, Failure, InjectionResult, Outcome};
 
 /// The outcomes that fail a search, as `--fail-on` chooses them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -109,6 +109,7 @@ impl Report<'_> {
         };
         let is_evidence =
             |it: &InjectionResult| it.has_reached_end() || it.failure().is_some_and(answers_repeat);
+        let untested = self.outline.untested_servers.iter().find(|name| !self.accepted.covers_server(name));
         if self.results.values().all(|it| *it == InjectionResult::NotMet) {
             Some("the application met none of the faults".to_owned())
         } else if !self.results.values().any(is_evidence) {
@@ -117,7 +118,13 @@ impl Report<'_> {
                     .to_owned(),
             )
         } else {
-            None
+            untested.map(|name| {
+                format!(
+                    "the program uses the standalone {name}, which got no fault, so test that code with --standalone \
+                     alone, and accept `{}`",
+                    Accepted::line_for_server(name)
+                )
+            })
         }
     }
 

@@ -33,10 +33,13 @@ impl Application {
             .map(|(to, port)| cx.io.connect(self.host, to, port, SocketUse::Application(id), cx.schedule));
         let node = route.and_then(|(host, _)| cx.io.directory.place_of(host));
         if let Some(conn) = conn
-            && node.is_some()
+            && let Some(((host, _), place)) = route.zip(node)
         {
-            if !node.is_some_and(|node| cx.io.directory.only_serves(node)) {
+            let server = cx.io.directory.name(host);
+            if !cx.io.directory.only_serves(place) {
                 cx.io.requests.open(conn, self.host, id.0, node, now_ns);
+            } else if !self.unrecorded_servers.iter().any(|known| known == server) {
+                self.unrecorded_servers.push(server.to_owned());
             }
             cx.io.inflows.open((conn, End::Opener));
         }
