@@ -200,3 +200,28 @@ fn only_the_execution_that_gives_up_has_an_obstacle() {
     let obstacles = Vec::from_iter(run.faults[0].executions.iter().map(|it| it.obstacle.as_deref()));
     assert_eq!(obstacles, [Some("n1 has no running replica"), None]);
 }
+
+#[test]
+fn steps_keep_their_parents_under_any_name_and_get_them_in_a_plan_from_before_the_key() {
+    let parts = |scenario: &Scenario| Vec::from_iter(scenario.timeline.iter().map(|it| it.part_of.clone()));
+    let mut plan = scenario(
+        r#"{ "at": "100ms", "crash": "n1", "for": "100ms" }, { "at": "200ms", "check": [], "id": "mark" },
+           { "at": "300ms", "rollout": ["n3", "n4"], "away": "0s", "order": "failover-first", "pre-stop": "true", "ready": "healthy" }"#,
+    );
+    let is_plain = |entry: &rcsim_scenario::Entry| ["crash-1", "mark"].contains(&&*entry.id);
+    assert!(plan.timeline.iter().all(|entry| entry.part_of.is_none() == is_plain(entry)), "{plan:?}");
+
+    let mut old: Value = serde_json::from_str(&plan.to_json()).expect("it is JSON");
+    for entry in old["timeline"].as_array_mut().expect("a list") {
+        entry.as_object_mut().expect("an object").shift_remove("part-of");
+    }
+    assert_eq!(parse(&old.to_string(), "old.json"), plan);
+
+    // The same ids on entries that are part of nothing.
+    let mut lookalike = plan.clone();
+    lookalike.timeline.iter_mut().for_each(|entry| entry.part_of = None);
+    assert_eq!(parts(&parse(&lookalike.to_json(), "x.json")), parts(&lookalike));
+
+    plan.rename_entries(|id| format!("{id}-x"));
+    assert_eq!(parse(&plan.to_json(), "x.json"), plan);
+}

@@ -3,7 +3,9 @@
 use rcsim::internal::Internals;
 use rcsim_observe::{NodeView, Place, Process, WorldView};
 use rcsim_protocol::NodeIx;
-use rcsim_scenario::{Action, Awaited, Entry, NodeOverride, Predecessor, Span, Target, When};
+use rcsim_scenario::{
+    Action, Awaited, Entry, NodeOverride, PartOf, Predecessor, Span, StepKind, Target, When,
+};
 
 use crate::Gateway;
 use crate::addresses::place_node;
@@ -102,7 +104,7 @@ impl Gateway {
         self.start_removal(&format!("remove-shard {name}"), Some((self.endpoint_of(master)?, heirs)), nodes)
     }
 
-    /// Stops the nodes that all others have forgotten by now. The order ends with the mark `ID-done`.
+    /// Stops the nodes that all others have forgotten by now. The order ends with its last step, a mark.
     pub(crate) fn finish_removals(&mut self) {
         let has_ended = |it: &Removal| self.simulation.world().has_entry_ended(&it.program) == Some(true);
         let Some(index) = self.removals.iter().position(has_ended) else { return };
@@ -113,8 +115,10 @@ impl Gateway {
         }
         nodes.iter().for_each(|place| self.simulation.world_mut().mark_as_removed(*place));
         let who = Target::List(nodes.iter().map(|it| Target::Node(self.name_of(*it).to_owned())).collect());
-        let entry =
-            |step: &str, when, action| Entry::new(format!("{program}-{step}"), when, action).optional();
+        let entry = |step: &str, when, action| Entry {
+            part_of: Some(PartOf::new(&program, StepKind::Removal)),
+            ..Entry::new(format!("{program}-{step}"), when, action).optional()
+        };
         let stop = entry("stop", When::At(self.simulation.now()), Action::Stop { who, grace: STOP_GRACE });
         let since = vec![Predecessor::end_of(&stop.id)];
         let stopped = When::Following { since, awaits: Awaited::Nothing, within: None, after: Span::ZERO };

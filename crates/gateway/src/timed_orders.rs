@@ -6,7 +6,7 @@ use rcsim::Simulation;
 use rcsim::internal::Internals;
 use rcsim_observe::EventKind;
 use rcsim_protocol::Reply;
-use rcsim_scenario::{ActionKind, Plan, Span};
+use rcsim_scenario::{Plan, Span, StepKind};
 
 use crate::control::Answer;
 use crate::order::Goal;
@@ -174,24 +174,16 @@ fn event_count(name: &str, simulation: &Simulation) -> u64 {
     simulation.event_counts().get(name).copied().unwrap_or(0) + real
 }
 
-/// The restart that the key `for` adds to an entry. Its id alone proves nothing, because users choose ids too.
+/// The restart that the key `for` adds to an entry.
 fn restart_of<'p>(id: &str, plan: &'p Plan) -> Option<&'p str> {
-    let restart = plan.entry(&format!("{id}-restart")).filter(|it| it.kind() == ActionKind::Restart)?;
-    let ends_process =
-        matches!(plan.entry(id)?.kind(), ActionKind::Crash | ActionKind::Stop | ActionKind::PowerOff);
-    ends_process.then_some(restart.id.as_str())
-}
-
-/// The mark after the last step of a rollout or a removal: a check of nothing.
-fn last_mark_of<'p>(id: &str, plan: &'p Plan) -> Option<&'p str> {
-    let mark = plan.entry(&format!("{id}-done"))?;
-    mark.checks()?.is_empty().then_some(mark.id.as_str())
+    plan.iter().rfind(|entry| entry.parent_for(StepKind::Restart) == Some(id)).map(|entry| &*entry.id)
 }
 
 /// The reply if a timeline entry has ended, with all steps that it stands for.
 fn reply_at_end(id: &str, status: i32, wants_output: bool, simulation: &Simulation) -> Result<Reply, String> {
     let plan = simulation.world().plan();
-    let last_step = last_mark_of(id, plan).or(restart_of(id, plan)).unwrap_or(id);
+    let last_step = plan.iter().rfind(|entry| entry.part_of.as_ref().is_some_and(|part| part.parent == id));
+    let last_step = last_step.map_or(id, |entry| &entry.id);
     match (
         simulation.world().has_entry_ended(last_step),
         simulation.programs().iter().rfind(|program| program.id == id),

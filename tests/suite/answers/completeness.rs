@@ -17,7 +17,7 @@ const NOT_DRAWN: &[(&str, &str)] = &[
     (
         "it is another way to write entries or settings, and the oracle reads those and their times from the plan",
         "nemesis request-faults include-bugs cluster.redis-conf timeline.every timeline.from timeline.to timeline.times timeline.when.*
-         timeline.after timeline.heal timeline.resume timeline.session timeline.audit timeline.rollout.pre-stop
+         timeline.after timeline.part-of timeline.heal timeline.resume timeline.session timeline.audit timeline.rollout.pre-stop
          timeline.rollout.ready.sh timeline.rollout.ready.every timeline.rollout.ready.timeout timeline.cli.types
          timeline.exec.env cluster.config-file",
     ),

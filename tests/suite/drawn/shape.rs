@@ -18,7 +18,7 @@ pub(super) fn frequency(owner: &str, key: &str) -> u32 {
         // `Layout::complete` writes these.
         ("cluster", "masters" | "replicas" | "extra" | "names" | "formed" | "version") => 0,
         ("node", "nodes-conf") | ("scenario", "until") => 0,
-        ("timeline-entry", "origin") | ("scenario", "exercise") => 0,
+        ("timeline-entry", "origin" | "part-of") | ("scenario", "exercise") => 0,
         ("client", "workload" | "profile" | "rate" | "keys") => 100,
         ("client", "password") => 2,
         ("client", "pacing" | "burst" | "wait") => 12,

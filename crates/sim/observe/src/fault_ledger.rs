@@ -13,6 +13,10 @@ use crate::action_kind::{ActionKind, ActionSubject};
 pub struct FaultLedger {
     /// Its id in the scenario.
     pub id: String,
+    /// The entry that it is a step of.
+    pub part_of: Option<PartOf>,
+    /// Whether rcsim has generated the entry.
+    pub is_drawn: bool,
     /// The kind of its action; `None` in the ledger that stands for a nemesis which drew no fault.
     pub kind: Option<ActionKind>,
     /// The command or the command line of the program, or the messages that it concerns.
@@ -25,6 +29,38 @@ pub struct FaultLedger {
     pub must_fire: bool,
     /// Its effects by name: messages cut, connections reset, writes lost …; zeros are left out.
     pub effect: BTreeMap<&'static str, u64>,
+}
+
+/// The entry that another one is a step of. Users choose ids, so only this says which entries belong together.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PartOf {
+    /// The id of that entry. Shrinking or editing may have removed it from the timeline.
+    pub parent: String,
+    /// What the step does for it.
+    pub step: StepKind,
+}
+
+/// What a step does for the entry that it is part of.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum StepKind {
+    /// It is the restart that `for` stands for on a fault that ends processes.
+    Restart,
+    /// It is a step of a rollout. The first one has the id of the rollout, and so is its own parent.
+    Rollout,
+    /// It stops the nodes that an order has removed from a served cluster, or marks that they have stopped.
+    Removal,
+}
+
+impl PartOf {
+    /// A step of the entry with this id.
+    pub fn new(parent: &str, step: StepKind) -> PartOf {
+        PartOf { parent: parent.to_owned(), step }
+    }
+
+    /// The id of the parent, if this is such a step.
+    pub fn parent_for(&self, step: StepKind) -> Option<&str> {
+        (self.step == step).then_some(&self.parent)
+    }
 }
 
 /// One time that a timeline entry acted. Executions with the same hosts share their lists, because an entry may repeat
@@ -67,6 +103,11 @@ impl FaultLedger {
     /// The part of the world that the entry acts on.
     pub fn subject(&self) -> Option<ActionSubject> {
         self.kind.map(ActionKind::subject)
+    }
+
+    /// The id of the rollout that it is a step of.
+    pub fn rollout(&self) -> Option<&str> {
+        self.part_of.as_ref()?.parent_for(StepKind::Rollout)
     }
 
     /// Whether it had any effect.

@@ -88,7 +88,7 @@ pub use consistency::{Consistency, Content, Example, Measure, Object, Unchecked,
 pub use data::{DataDigest, DataPoint, StoredData, StoredEntryId, StoredGroup, StoredStream, StoredValue};
 pub use ending::{Ending, NoService, Outage, Unreachable};
 pub use event::{Event, EventKind, MovedSlots, event_names};
-pub use fault_ledger::{Direction, FaultExecution, FaultLedger};
+pub use fault_ledger::{Direction, FaultExecution, FaultLedger, PartOf, StepKind};
 pub use finding::{ExpectationPosition, Finding, FindingFacts, FindingKind, Shortfall};
 pub use fsync::{Fsync, FsyncCaller};
 pub use history::{

@@ -207,8 +207,10 @@ fn entry_in_words(run: &Summary, executions: &[Executed]) -> String {
     let deed = format!("{} at {} {}", lines[0].clause(), time(run, record.at_ns), tag(run, first.fault));
 
     if last.fault != first.fault {
+        // The reader needs the tag only to find a restart that they have written themselves.
+        let restart = &run.faults[last.fault];
         let is_implied =
-            values(run, last.fault).is_empty() && run.faults[last.fault].id.ends_with("-restart");
+            values(run, last.fault).is_empty() && (restart.part_of.is_some() || restart.is_drawn);
         let tag = if is_implied { String::new() } else { format!(" {}", tag(run, last.fault)) };
         format!("{deed}, and restarted {} later{tag}", rounded(start_ns(&last) - record.at_ns))
     } else if last != first {

@@ -1,12 +1,21 @@
 //! Forms that earlier releases have stored or documented. Each is converted while it is read.
 
-use crate::model::{Action, ActionKind, Argument, Entry, Origin, Pacing, ROLLOUT, Session, Target};
+use std::collections::BTreeMap;
+
+use rcsim_protocol::Gather;
+
+use crate::model::{
+    Action, ActionKind, Argument, Entry, Origin, Pacing, PartOf, ROLLOUT, Scenario, Session, StepKind,
+    Target, When,
+};
 use crate::source::{TreeData, TreeNode};
 
 /// Before a name, as the first word of a `command`: the entry writes to the session of that name.
 const SESSION: &str = "session:";
 /// In that spelling, a session whose name begins so is not tracked.
 const UNTRACKED: &str = "random-";
+/// The endings of the ids that the steps of a rollout had for each node.
+const OLD_ROLLOUT_STEPS: [&str; 6] = ["-failover", "-pre-stop", "-stop", "-restart", "-up", "-ready"];
 
 /// Whether no entry may have the word of this action as its id. The actions after `check` came later, so stored files may
 /// use their words.
@@ -67,6 +76,52 @@ pub(crate) fn origins_in_old_plan(timeline: &[Entry]) -> Option<Vec<Origin>> {
         last = (Some(number), origin);
     }
     Some(origins)
+}
+
+/// Gives the steps their parents, if a release before 0.8 may have saved the file. It then has no key `part-of`. And unless
+/// it has a checksum, and so may have been edited since, it has an id on every entry and none that stands for several.
+pub(crate) fn add_parts_to_old_plan(scenario: &mut Scenario, root: &TreeNode) {
+    let entries = root.get("timeline").map(TreeNode::elements).unwrap_or_default();
+    let is_written_out =
+        entries.len() == scenario.timeline.len() && entries.iter().all(|entry| entry.get("id").is_some());
+    let may_be_saved = is_written_out || root.get(crate::checksum::NAME).is_some();
+    if may_be_saved && entries.iter().all(|entry| entry.get("part-of").is_none()) {
+        let parts = parts_in_old_plan(scenario);
+        for (entry, part) in scenario.timeline.iter_mut().zip(parts) {
+            entry.part_of = entry.part_of.take().or(part);
+        }
+    }
+}
+
+/// What each entry is part of, by the ids that releases before 0.8 gave to steps: `F-restart` for the fault `F`, and for
+/// the rollout `R` ids such as `R-n1-stop` between the marks `R` and `R-done`.
+pub(crate) fn parts_in_old_plan(scenario: &Scenario) -> Vec<Option<PartOf>> {
+    let by_id: BTreeMap<&str, &Entry> = scenario.timeline.iter().map(|entry| (&*entry.id, entry)).gather();
+    let mark = |id: &str| by_id.get(id).filter(|entry| entry.checks().is_some_and(<[_]>::is_empty));
+    let is_rollout = |id: &&str| {
+        mark(id).is_some()
+            && mark(&format!("{id}-done")).is_some_and(|end| matches!(end.when, When::Following { .. }))
+    };
+    let ends_process = |id: &&str| {
+        let kind = by_id.get(id).map(|entry| entry.kind());
+        matches!(kind, Some(ActionKind::Crash | ActionKind::PowerOff | ActionKind::Stop))
+    };
+    let nodes = scenario.node_names();
+    let part_of = |entry: &Entry| {
+        let id = entry.id.as_str();
+        if entry.kind() == ActionKind::Restart
+            && let Some(fault) = id.strip_suffix("-restart").filter(ends_process)
+        {
+            return Some(PartOf::new(fault, StepKind::Restart));
+        }
+        let stems = OLD_ROLLOUT_STEPS.iter().filter_map(|step| id.strip_suffix(step));
+        let of_nodes = stems.flat_map(|stem| {
+            nodes.iter().filter_map(move |node| stem.strip_suffix(&**node)?.strip_suffix('-'))
+        });
+        let rollout = [id].into_iter().chain(id.strip_suffix("-done")).chain(of_nodes).find(is_rollout)?;
+        Some(PartOf::new(rollout, StepKind::Rollout))
+    };
+    scenario.timeline.iter().map(part_of).collect()
 }
 
 /// Whether a release before 0.7 has saved this file as one run. It then has a decimal seed in quotes or drawn entries,

@@ -29,6 +29,7 @@ mod models;
 mod nemesis;
 mod origin;
 mod outage;
+mod part_of;
 mod probe;
 mod quantity;
 mod quantity_text;
@@ -68,6 +69,7 @@ pub use lost_writes::LostWrites;
 pub use nemesis::{FaultUnit, Nemesis, NemesisFault};
 pub use origin::Origin;
 pub use outage::{OutageLimits, SpanBounds};
+pub use part_of::{PartOf, StepKind};
 pub use probe::{LivenessProbe, ProbeCheck};
 pub use quantity::{Bandwidth, Ppm, Rate, Ratio, Shift, Size, Span};
 pub use quantity_text::QuantityError;
@@ -213,6 +215,7 @@ impl Scenario {
         }
         if let Some((_, Json::List(entries))) = keys.iter_mut().find(|(key, _)| key == "timeline") {
             self.write_origins(entries);
+            self.write_absence_of_parts(entries);
         }
         if let Some((_, clients)) = keys.iter_mut().find(|(key, _)| key == "clients") {
             *clients = Json::List(self.clients.iter().map(ClientSpec::write_in_full).collect());

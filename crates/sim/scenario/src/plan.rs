@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use rcsim_protocol::Gather;
 
-use crate::model::{Aim, Edge, Entry, Predecessor, Scenario, Span, When};
+use crate::model::{Aim, Edge, Entry, Predecessor, Scenario, Span, StepKind, When};
 
 /// The entries of a timeline, with the same indexes. Clones share them.
 #[derive(Clone, Debug)]
@@ -43,7 +43,7 @@ impl Plan {
     pub fn keeps_down(&self, crash: &Entry) -> bool {
         crash.aim == Some(Aim::Container)
             || crash.origin.is_drawn()
-            || self.entry(&crate::read::restart_id(&crash.id)).is_some()
+            || self.iter().any(|entry| entry.parent_for(StepKind::Restart) == Some(&crash.id))
     }
 
     /// For each entry from index `first` on: the beginnings and ends that it waits for, each with the index of its entry.

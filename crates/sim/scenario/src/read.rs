@@ -32,7 +32,6 @@ use crate::source::TreeNode;
 use crate::suggest::nearest;
 
 pub use restart::restart_after;
-pub(crate) use restart::restart_id;
 pub(crate) use root::scenario;
 pub use target::parse_target;
 pub(crate) use timeline::{action_of, entry_ids};

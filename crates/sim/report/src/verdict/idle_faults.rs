@@ -36,7 +36,7 @@ pub(super) fn of(run: &Summary) -> Vec<IdleFault> {
     let mut idle = Vec::new();
     let mut stalled = Vec::new();
     for (number, fault) in (0..).zip(&run.faults).filter(|(_, fault)| fault.must_fire && !fault.fired()) {
-        let stalled_rollout = if fault.executions.is_empty() { rollout_of(run, fault) } else { None };
+        let stalled_rollout = if fault.executions.is_empty() { fault.rollout() } else { None };
         match stalled_rollout {
             Some(rollout) if stalled.contains(&rollout) => {}
             Some(rollout) => {
@@ -62,19 +62,10 @@ pub(super) fn of(run: &Summary) -> Vec<IdleFault> {
     idle
 }
 
-/// The id of the rollout whose step this is. The steps of `r` for the node `n1` are `r-n1-stop`, `r-n1-restart` and so on.
-fn rollout_of<'a>(run: &Summary, fault: &'a FaultLedger) -> Option<&'a str> {
-    let steps = ["-failover", "-pre-stop", "-restart", "-ready"];
-    let stem = steps.iter().find_map(|step| fault.id.strip_suffix(step))?;
-    let rollout =
-        run.names.places.iter().find_map(|node| stem.strip_suffix(node.as_str())?.strip_suffix('-'))?;
-    run.faults.iter().any(|other| other.id.strip_suffix("-stop") == Some(stem)).then_some(rollout)
-}
-
 fn unfinished_rollout(run: &Summary, rollout: &str) -> IdleFault {
-    let has_begun =
-        |fault: &&FaultLedger| !fault.executions.is_empty() && rollout_of(run, fault) == Some(rollout);
-    let last_restart = run.faults.iter().filter(has_begun).rfind(|fault| fault.id.ends_with("-restart"));
+    let has_begun = |fault: &&FaultLedger| !fault.executions.is_empty() && fault.rollout() == Some(rollout);
+    let last_restart =
+        run.faults.iter().filter(has_begun).rfind(|fault| fault.kind == Some(ActionKind::Restart));
     let last_restart = last_restart.and_then(|restart| {
         let first = restart.executions.first()?;
         Some((first.targets.first()?, first.start_ns))

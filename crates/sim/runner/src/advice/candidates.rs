@@ -4,7 +4,7 @@ use rcsim_observe::impact::DownCause;
 use rcsim_observe::{EventKind, LossCause, Summary};
 use rcsim_protocol::Settings;
 use rcsim_protocol::settings::AppendFsync;
-use rcsim_scenario::{Expectation, Scenario, Span};
+use rcsim_scenario::{Expectation, Scenario, Span, StepKind};
 
 /// A backlog that holds minutes of heavy writes, in bytes.
 const LARGE_BACKLOG: u64 = 1 << 30;
@@ -38,19 +38,21 @@ pub(super) fn for_losses(run: &Summary, scenario: &Scenario) -> Vec<Candidate> {
     let timeout_ms = settings.cluster_node_timeout.unsigned_abs();
     let time = |ms: u64| Span::from_millis(ms).to_string();
 
-    let in_entries = |suffix, key, value: &str| in_expanded_entries(scenario, suffix, key, value);
+    let in_entries = |step, key, value: &str| in_expanded_entries(scenario, step, key, value);
     let set = |name: &str, value: &str| vec![(name.to_owned(), value.to_owned())];
     let stall_ms = longest_stall_ms(run);
+    let until_synced = in_entries(StepKind::Rollout, "ready", "synced");
     let changes = [
-        (true, in_entries("-done", "ready", "synced")),
-        (
-            true,
-            [in_entries("-done", "ready", "synced"), in_entries("-done", "order", "failover-first")].concat(),
-        ),
+        (true, until_synced.clone()),
+        (true, [until_synced, in_entries(StepKind::Rollout, "order", "failover-first")].concat()),
         (is_by_restart && !settings.appendonly, set("appendonly", "yes")),
         (
             is_by_restart && !has_bad_successor,
-            in_entries("-restart", "for", &time(timeout_ms.saturating_mul(2).saturating_add(ELECTION_MS))),
+            in_entries(
+                StepKind::Restart,
+                "for",
+                &time(timeout_ms.saturating_mul(2).saturating_add(ELECTION_MS)),
+            ),
         ),
         (
             has_long_syncs && run.impact.has_background_writes && settings.repl_backlog_size < LARGE_BACKLOG,
@@ -86,11 +88,11 @@ pub(super) fn for_losses(run: &Summary, scenario: &Scenario) -> Vec<Candidate> {
         .collect()
 }
 
-/// Sets a key in each entry that the reader has expanded. It gives the last step of a rollout, and the restart of a
-/// `for`, the id of the entry with this suffix.
-fn in_expanded_entries(scenario: &Scenario, suffix: &str, key: &str, value: &str) -> Vec<(String, String)> {
-    let ids = scenario.timeline.iter().filter_map(|entry| entry.id.strip_suffix(suffix));
-    let ids = ids.filter(|id| scenario.timeline.iter().any(|entry| entry.id == *id));
+/// Sets a key in each entry that the reader has expanded into such steps.
+fn in_expanded_entries(scenario: &Scenario, step: StepKind, key: &str, value: &str) -> Vec<(String, String)> {
+    let mut ids = Vec::from_iter(scenario.timeline.iter().filter_map(|entry| entry.parent_for(step)));
+    ids.dedup();
+    let ids = ids.into_iter().filter(|id| scenario.entry(id).is_some());
     ids.map(|id| (format!("timeline.{id}.{key}"), value.to_owned())).collect()
 }
 

@@ -6,8 +6,8 @@ use rcsim_observe::impact::Executed;
 use rcsim_observe::{ActionKind, FaultExecution, FaultLedger, Summary};
 use rcsim_protocol::{Gather, Rule, SharedSort};
 use rcsim_scenario::{
-    Action, Address, Awaited, DiskContents, Edge, Entry, Predecessor, RestartChange, Scenario, Span, Target,
-    When,
+    Action, Address, Awaited, DiskContents, Edge, Entry, Predecessor, RestartChange, Scenario, Span,
+    StepKind, Target, When,
 };
 use rcsim_world::FixedTargets;
 
@@ -123,7 +123,7 @@ fn add_restart(suspects: &mut Vec<Suspect>, restart: Suspect, plan: &Scenario, r
             && nodes.iter().all(|node| it.targets(run).contains(node))
     };
     // Faults of one node can overlap, and the restart that `for` stands for belongs to its own.
-    let is_own = |it: &Suspect| entry.id.strip_suffix("-restart") == Some(&plan.timeline[it.steps[0].0].id);
+    let is_own = |it: &Suspect| entry.parent_for(StepKind::Restart) == Some(&plan.timeline[it.steps[0].0].id);
     let own = suspects.iter().rposition(|it| is_own(it) && is_waiting(it));
     let is_plain = entry.restart_change == RestartChange::default()
         && matches!(entry.action, Action::Restart { disk: DiskContents::Kept, address: Address::Same, .. });
@@ -135,7 +135,8 @@ fn add_restart(suspects: &mut Vec<Suspect>, restart: Suspect, plan: &Scenario, r
     }
 }
 
-/// Adds the marks at which a rollout waits for a restarted node. Without the restart, they might wait for ever.
+/// Adds the checks that only wait for the effect of a step, as a rollout does for a restarted node. Without that step,
+/// they might wait for ever.
 fn add_marks(suspects: &mut [Suspect], plan: &Scenario) {
     let is_mark = |entry: &Entry| {
         entry.checks().is_some_and(<[_]>::is_empty)

@@ -3,8 +3,8 @@
 use rcsim_protocol::Version;
 
 use super::{
-    Action, ActionKind, Aim, AuditDemand, Expectation, Origin, ProgramSpec, RestartChange, Scenario, Span,
-    Target, When,
+    Action, ActionKind, Aim, AuditDemand, Expectation, Origin, PartOf, ProgramSpec, RestartChange, Scenario,
+    Span, StepKind, Target, When,
 };
 use crate::read::restart_after;
 
@@ -22,6 +22,8 @@ pub struct Entry {
     pub must_fire: bool,
     /// Who wrote it.
     pub origin: Origin,
+    /// The entry that it is a step of.
+    pub part_of: Option<PartOf>,
     /// The part of its target that it hits.
     pub aim: Option<Aim>,
     /// The further changes that it makes if it is a restart.
@@ -33,7 +35,16 @@ impl Entry {
     /// validated.
     pub fn new(id: String, when: When, action: Action) -> Entry {
         let restart_change = RestartChange::default();
-        Entry { id, when, action, must_fire: true, origin: Origin::User, aim: None, restart_change }
+        Entry {
+            id,
+            when,
+            action,
+            must_fire: true,
+            origin: Origin::User,
+            part_of: None,
+            aim: None,
+            restart_change,
+        }
     }
 
     /// The same entry, which may have no effect.
@@ -43,8 +54,14 @@ impl Entry {
     }
 
     /// One of the entries that this one stands for. It has the same origin, and must fire if this one must.
-    pub(crate) fn step(&self, id: String, when: When, action: Action) -> Entry {
-        Entry { must_fire: self.must_fire, origin: self.origin.clone(), ..Entry::new(id, when, action) }
+    pub(crate) fn step(&self, step: StepKind, id: String, when: When, action: Action) -> Entry {
+        let part_of = Some(PartOf::new(&self.id, step));
+        Entry {
+            must_fire: self.must_fire,
+            origin: self.origin.clone(),
+            part_of,
+            ..Entry::new(id, when, action)
+        }
     }
 
     /// The entries for this fault with the key `for`. A fault that ends processes is followed by their restart.
@@ -55,6 +72,11 @@ impl Entry {
         }
         let restart = restart_after(&self, length);
         std::iter::once(self).chain(restart).collect()
+    }
+
+    /// The id of the entry that it is part of, if it is such a step.
+    pub fn parent_for(&self, step: StepKind) -> Option<&str> {
+        self.part_of.as_ref()?.parent_for(step)
     }
 
     /// The kind of its action.
@@ -94,9 +116,11 @@ impl Scenario {
         self.timeline.iter().find(|entry| entry.id == id)
     }
 
-    /// The entries that mark the progress of its rollouts. They are the only checks without expectations.
+    /// The `check` entries that mark the progress of its rollouts.
     pub fn rollout_marks(&self) -> impl Iterator<Item = &Entry> {
-        self.timeline.iter().filter(|entry| entry.checks().is_some_and(<[_]>::is_empty))
+        self.timeline
+            .iter()
+            .filter(|entry| entry.checks().is_some() && entry.parent_for(StepKind::Rollout).is_some())
     }
 
     /// Whether no entry of the timeline is a user's.
@@ -108,6 +132,9 @@ impl Scenario {
     pub fn rename_entries(&mut self, new_id: impl Fn(&str) -> String) {
         for entry in &mut self.timeline {
             entry.id = new_id(&entry.id);
+            if let Some(part) = &mut entry.part_of {
+                part.parent = new_id(&part.parent);
+            }
             if let When::Following { since, .. } = &mut entry.when {
                 since.iter_mut().for_each(|other| other.id = new_id(&other.id));
             }

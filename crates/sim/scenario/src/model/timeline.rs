@@ -3,6 +3,7 @@
 use std::fmt;
 
 use super::event::{about, reason};
+use super::part_of::StatedPart;
 use super::{
     Action, Edge, Entry, EventFilter, Origin, ROLLOUT, RequestFilter, RequestMoment, Span, State, Target,
 };
@@ -163,6 +164,9 @@ object! {
         /// Who wrote it; by default the user. rcsim sets this in the plans that it saves. A known bug of the server can
         /// excuse a drawn expectation, but never a user's.
         pub(crate) origin: Option<Origin> = optional("origin", r#""nemesis""#),
+        /// The entry that it is a step of. rcsim sets this when it saves a `rollout`, or the restart that a `for` stands
+        /// for, as separate entries.
+        pub(crate) part_of: Option<StatedPart> = optional("part-of", r#"{ "entry": "crash-1", "step": "restart" }"#),
     }
 }
 
@@ -250,7 +254,9 @@ impl EntryKeys {
         let times = None;
         let when = None;
         let after = None;
-        let keys = EntryKeys { id, at, every, from, to, times, when, after, must_fire, origin: None };
+        let part_of = entry.part_of.clone().map(|part| StatedPart(Some(part)));
+        let keys =
+            EntryKeys { id, at, every, from, to, times, when, after, must_fire, origin: None, part_of };
         match &entry.when {
             When::At(at) => EntryKeys { at: Some(*at), ..keys },
             When::Every { every, from, to, times } => {
@@ -338,7 +344,7 @@ impl Entry {
         let (last, mut fields): (Vec<_>, Vec<_>) = EntryKeys::of(self)
             .write_keys()
             .into_iter()
-            .partition(|(key, _)| ["id", "must-fire"].contains(&&**key));
+            .partition(|(key, _)| ["id", "must-fire", "part-of"].contains(&&**key));
         fields.extend(match &self.action {
             Action::Session(session) if session.is_spelled_as_command => {
                 command_of_session(session).write_keys()

@@ -4,13 +4,13 @@ use rcsim_protocol::Version;
 
 use super::Reading;
 use crate::model::{
-    Action, Address, Awaited, DiskContents, Entry, Predecessor, RestartChange, Span, Target, When,
+    Action, Address, Awaited, DiskContents, Entry, Predecessor, RestartChange, Span, StepKind, Target, When,
 };
 use crate::source::TreeNode;
 use crate::{code, settings};
 
 /// The id of the restart that ends a fault with `for`.
-pub(crate) fn restart_id(fault: &str) -> String {
+pub(super) fn restart_id(fault: &str) -> String {
     format!("{fault}-restart")
 }
 
@@ -39,7 +39,7 @@ pub fn restart_after(fault: &Entry, away: Span) -> Option<Entry> {
         Target::TargetsOf(fault.id.clone())
     };
     let action = Action::Restart { who, disk: DiskContents::Kept, address: Address::Same };
-    Some(fault.step(restart_id(&fault.id), when, action))
+    Some(fault.step(StepKind::Restart, restart_id(&fault.id), when, action))
 }
 
 /// Reads the keys of a `restart` entry that its action has no field for.

@@ -9,9 +9,9 @@ use super::Reading;
 use super::restart::members;
 use crate::code;
 use crate::model::{
-    Action, Address, Awaited, Edge, Entry, EventFilter, Member, MemberRole, Predecessor, Readiness,
-    ReadyState, RestartChange, Rollout, RolloutAddress, RolloutOrder, Script, Span, State, Target, When,
-    shell_quoted,
+    Action, Address, Awaited, Edge, Entry, EventFilter, Member, MemberRole, PartOf, Predecessor, Readiness,
+    ReadyState, RestartChange, Rollout, RolloutAddress, RolloutOrder, Script, Span, State, StepKind, Target,
+    When, shell_quoted,
 };
 use crate::source::TreeNode;
 
@@ -51,7 +51,8 @@ impl Rollout {
     pub fn steps(&self, mark: &Entry, mut nodes: Vec<String>, members: &[Member]) -> Vec<Entry> {
         self.put_in_order(&mut nodes, members);
         let last = Predecessor::start_of(&mark.id);
-        let mut steps = Steps { mark, entries: vec![mark.clone()], last, delay: Span::ZERO };
+        let first = Entry { part_of: Some(PartOf::new(&mark.id, StepKind::Rollout)), ..mark.clone() };
+        let mut steps = Steps { mark, entries: vec![first], last, delay: Span::ZERO };
         for (index, name) in nodes.iter().enumerate() {
             let previous = index.checked_sub(1).map(|before| nodes[before].clone());
             let old_address_of = if self.address == RolloutAddress::Reused { previous } else { None };
@@ -191,7 +192,7 @@ impl Steps<'_> {
         let since = vec![std::mem::replace(&mut self.last, Predecessor::start_of(&id))];
         let after = std::mem::replace(&mut self.delay, Span::ZERO);
         let when = When::Following { since, awaits, within: None, after };
-        self.entries.push(self.mark.step(id, when, action));
+        self.entries.push(self.mark.step(StepKind::Rollout, id, when, action));
         self.entries.last_mut().expect("it has just been added")
     }
 

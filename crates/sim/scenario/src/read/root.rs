@@ -76,6 +76,7 @@ fn complete(scenario: &mut Scenario, root: &TreeNode) {
     let entries = root.get("timeline").map(TreeNode::elements).unwrap_or_default();
     scenario.generated |= entries.iter().all(|entry| entry.get("origin").is_none())
         && scenario.timeline.iter().any(|entry| entry.origin.is_drawn());
+    crate::migrations::add_parts_to_old_plan(scenario, root);
     super::nemesis::make_room_for_faults(scenario, root);
     scenario.complete_stated_defaults(root);
     scenario.complete_fork_time(root);

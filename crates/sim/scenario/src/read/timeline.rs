@@ -102,7 +102,8 @@ impl Reading<'_> {
         let mut keys = keys?;
         let origin = keys.origin.take().unwrap_or(Origin::User);
         let must_fire = keys.must_fire;
-        let mut entry = Entry { must_fire, origin, ..Entry::new(id?, keys.when()?, action?) };
+        let part_of = keys.part_of.take().and_then(|stated| stated.0);
+        let mut entry = Entry { must_fire, origin, part_of, ..Entry::new(id?, keys.when()?, action?) };
         self.follow_last_steps(&mut entry.when);
         match rollout {
             Some(rollout) => self.expand_rollout(&rollout?, &entry, node),

@@ -159,6 +159,8 @@ impl Ledger {
         let (entry, effects) = io.plan.get(index).zip(self.entries.get(index))?;
         Some(FaultLedger {
             id: entry.id.clone(),
+            part_of: entry.part_of.clone(),
+            is_drawn: entry.origin.is_drawn(),
             kind: Some(entry.kind()),
             says: entry.action.details(entry.aim),
             hits_child: entry.aim == Some(Aim::Child),

@@ -291,8 +291,10 @@ fn faults(run: &Summary, plan: &Scenario) -> Vec<FaultCost> {
     let mut steps: Vec<FaultCost> =
         impact.faults.iter().map(|fault| FaultCost::of(fault, run, plan)).collect();
     mark_needless(&mut steps, run, plan);
-    let has_all = |rollout: &&str| steps.iter().all(|step| step.id.starts_with(&format!("{rollout}-")));
-    let rollout = plan.timeline.iter().filter_map(|entry| entry.id.strip_suffix("-done")).find(has_all);
+    // Drawn faults are grouped by their kind instead, because their ids differ from seed to seed.
+    let ledgers = || impact.faults.iter().map(|fault| &run.faults[fault.fault]);
+    let has_all = |rollout: &&str| ledgers().all(|it| !it.is_drawn && it.rollout() == Some(rollout));
+    let rollout = ledgers().next().and_then(|it| it.rollout()).filter(has_all);
     let Some((rollout, first)) = rollout.zip(steps.first()) else { return steps };
     vec![FaultCost {
         id: rollout.to_owned(),

@@ -236,8 +236,9 @@ pub(super) fn habits(bench: &mut ShrinkState<'_>) {
     bench.try_out(renumber);
 }
 
-/// Replaces the ids of entries by their default ids.
+/// Makes the steps of entries plain entries, and replaces all ids by the default ones.
 fn renumber(scenario: &mut Scenario) {
+    scenario.timeline.iter_mut().for_each(|entry| entry.part_of = None);
     let words: Vec<&str> = scenario.timeline.iter().map(|entry| entry.action.kind().word()).collect();
     let number = |index: usize| words[..=index].iter().filter(|word| **word == words[index]).count();
     let ids: Vec<String> =
