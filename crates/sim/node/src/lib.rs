@@ -60,6 +60,7 @@ pub use cluster::link::LinkId;
 pub use cluster::{nodes_conf, standalone, stepwise, view};
 pub use command_table::find::{
     command_names, is_known_in_stream, key_words_of, keys_of, may_change_keys, may_fail_on_full_memory,
+    only_reads_keys,
 };
 pub use context::{Chance, Context, IdPurpose};
 pub use data::bulk::BulkWrites;

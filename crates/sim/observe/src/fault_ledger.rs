@@ -23,6 +23,8 @@ pub struct FaultLedger {
     pub says: Option<String>,
     /// Whether it is a crash of the forked child, which leaves the server running.
     pub hits_child: bool,
+    /// Whether it only reads keys or the state of nodes, and so can have caused nothing.
+    pub only_reads: bool,
     /// The times that it acted, in order; empty if it never did.
     pub executions: Vec<FaultExecution>,
     /// Whether it must have an effect for the run to mean anything.

@@ -1,6 +1,8 @@
 //! The rules of the verdict: which findings count, and when a run without a failure has not earned a pass.
 
 mod doubts;
+#[cfg(test)]
+mod invariance;
 mod lasting_harm;
 #[cfg(test)]
 mod properties;

@@ -46,13 +46,15 @@ struct Timing<'t> {
     entries: &'t [Placed],
     nemesis: Option<&'t Nemesis>,
     diagnostics: &'t mut Diagnostics,
+    /// Whether some entry waits for something instead of a time.
+    has_trigger: bool,
     /// For each entry, whether it was already reported as endless.
     blamed: Vec<bool>,
     /// The indexes of the entries by their id, and by their action word.
     by_name: BTreeMap<&'t str, Vec<usize>>,
     /// The times of the entries that can end a fault without a length, by the number of the fault's kind.
     endings: Vec<Endings>,
-    /// The results of [`Timing::latest`] by name (empty for all entries) and by whether the end is meant.
+    /// The results of [`Timing::latest`] by name (empty for all faults) and by whether the end is meant.
     latest_by_name: BTreeMap<(String, bool), Option<Span>>,
 }
 
@@ -92,7 +94,8 @@ impl<'t> Timing<'t> {
         }
         let blamed = vec![false; entries.len()];
         let latest_by_name = BTreeMap::new();
-        Timing { entries, nemesis, diagnostics, blamed, by_name, endings, latest_by_name }
+        let has_trigger = valid().any(|(_, entry)| last_time(&entry.when, until) == EntryTime::Open);
+        Timing { entries, nemesis, diagnostics, has_trigger, blamed, by_name, endings, latest_by_name }
     }
 
     // ---- entries ------------------------------------------------------------------------------------------
@@ -187,7 +190,9 @@ impl<'t> Timing<'t> {
             (None, Some(index)) => self.latest(&[index], Edge::Begin, bound, until),
             (None, None) => {
                 let drawn = self.nemesis.map_or(Span::ZERO, |nemesis| nemesis.to);
-                self.latest_of_name("", Edge::End, bound, until).map(|latest| latest.max(drawn))
+                let latest = self.latest_of_name("", Edge::End, bound, until);
+                // What a timeline with a trigger does is known only in the run, which then judges the time limit.
+                if self.has_trigger { None } else { latest.map(|latest| latest.max(drawn)) }
             }
         };
         if let Some(latest) = latest.filter(|latest| latest.saturating_add(bound.within) > until) {
@@ -195,14 +200,17 @@ impl<'t> Timing<'t> {
         }
     }
 
-    /// [`Timing::latest`] for the entries with this id or action word; for all entries if the name is empty.
+    /// [`Timing::latest`] for the entries with this id or action word. The empty name stands for all faults, because
+    /// in a run only they move a time limit.
     fn latest_of_name(&mut self, name: &str, edge: Edge, bound: &Bound, until: Span) -> Option<Span> {
         let key = (name.to_owned(), edge == Edge::End);
         if let Some(latest) = self.latest_by_name.get(&key) {
             return *latest;
         }
+        let is_fault =
+            |index: &usize| self.entries[*index].entry.as_ref().is_none_or(|it| it.kind().is_fault());
         let indexes = match name {
-            "" => (0..self.entries.len()).collect(),
+            "" => (0..self.entries.len()).filter(is_fault).collect(),
             name => self.by_name.get(name).cloned().unwrap_or_default(),
         };
         let latest = self.latest(&indexes, edge, bound, until);

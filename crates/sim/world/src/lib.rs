@@ -62,6 +62,7 @@ pub use terminals::{
     ApplicationsHandle, ApplicationsView, ConnectOutcome, ConnectionStatus, ExternalClient,
     ExternalClientHandle, ProgramFacts, Tally,
 };
+pub use timeline::only_reads;
 pub use timeline::{FixedTargets, ReplayChange};
 pub use view::{At, BinariesView, holds};
 pub use world::{World, start, start_at, start_with_servers};

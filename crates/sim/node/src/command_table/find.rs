@@ -215,6 +215,13 @@ pub fn may_change_keys(command: &Command) -> bool {
     look_up_any(command).is_none_or(|declaration| declaration.is_data_write() || is_script(declaration.name))
 }
 
+/// Whether a command only reads keys. A read-only script does not count, because it can keep its node busy.
+pub fn only_reads_keys(command: &Command) -> bool {
+    look_up_any(command).is_some_and(|Declaration { flags, .. }| {
+        flags.any(Flags::READONLY) && !flags.any(const { Flags::of("@scripting") })
+    })
+}
+
 /// Whether a node without free memory may refuse a command. A script fails if it calls such a command.
 pub fn may_fail_on_full_memory(command: &Command) -> bool {
     command.is_any(&["EVAL", "EVALSHA", "FCALL"])

@@ -13,6 +13,7 @@ use rcsim_observe::summary::Failover;
 use rcsim_observe::{ActionKind, Event, FaultLedger, Harm, LossCause, Record};
 use rcsim_protocol::SharedSort;
 use rcsim_scenario::Entry;
+use rcsim_world::only_reads;
 
 use super::Results;
 use super::requests::RequestLog;
@@ -40,6 +41,7 @@ pub(super) struct FaultLog {
 struct LoggedEntry {
     kind: ActionKind,
     disturbs: bool,
+    only_reads: bool,
     /// The indexes of its executions that have not ended.
     active: VecDeque<usize>,
 }
@@ -65,6 +67,7 @@ impl FaultLog {
         let is_cut = matches!(entry.kind.harm(), Some(Harm::BlocksPackets | Harm::DegradesLinks));
         if !entry.kind.is_fault() {
             if is_start
+                && !entry.only_reads
                 && (entry.disturbs || matches!(entry.kind, ActionKind::Command | ActionKind::Session))
                 && self.active_faults == 0
             {
@@ -114,6 +117,7 @@ impl FaultLog {
         self.entries.extend(added.map(|entry| LoggedEntry {
             kind: entry.kind(),
             disturbs: disturbs(entry),
+            only_reads: only_reads(entry),
             active: VecDeque::new(),
         }));
         self.entries_read = timeline.len();

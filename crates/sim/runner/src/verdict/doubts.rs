@@ -87,7 +87,7 @@ fn failed_operator(plan: &Scenario, run: &Summary) -> Option<Doubt> {
             }
             _ => false,
         };
-        let mut others = run.faults.iter().filter(|it| it.id != entry.id);
+        let mut others = run.faults.iter().filter(|it| it.id != entry.id && !it.only_reads);
         let is_first = others.all(|it| it.first_start_ns().is_none_or(|start_ns| start_ns > failed.at_ns));
         manages_cluster
             && entry.must_fire
@@ -148,7 +148,7 @@ fn unreplaced_master(plan: &Scenario, run: &Summary, fault: &FaultExecution) -> 
     let phase = shard.phases(outage.until_ns).next()?;
     let master = phase.master?;
     let master_name = run.names.place(master);
-    let all = run.faults.iter().flat_map(|it| &it.executions);
+    let all = run.faults.iter().filter(|it| !it.only_reads).flat_map(|it| &it.executions);
     let others = Vec::from_iter(all.filter(|it| it.start_ns < due_ns && !std::ptr::eq(*it, fault)));
     let is_undisturbed = others.iter().all(|it| it.end_ns.is_some_and(|end_ns| end_ns <= fault.start_ns));
     // A replica that has restarted, or is cut off with its master, has a good reason not to take over.

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use rcsim_devices::{DiskFaultId, HostIx, RuleId};
 use rcsim_engine::Nanos;
 use rcsim_observe::{Direction, FaultExecution, FaultLedger, Place};
-use rcsim_scenario::{Aim, Entry};
+use rcsim_scenario::{Action, Aim, Entry};
 
 use crate::host::Hosts;
 use crate::io::Io;
@@ -157,6 +157,11 @@ impl Ledger {
     pub(crate) fn summarize_fault(&self, number: usize, hosts: &Hosts, io: &Io) -> Option<FaultLedger> {
         let index = *self.faults.get(number)?;
         let (entry, effects) = io.plan.get(index).zip(self.entries.get(index))?;
+        let only_reads = super::only_reads(entry);
+        // A look at a node may find it down, unless the entry expects a reply.
+        let has_looked = only_reads
+            && !matches!(entry.action, Action::Command { reply: Some(_), .. })
+            && effects.executions.iter().any(|execution| !execution.targets.is_empty());
         Some(FaultLedger {
             id: entry.id.clone(),
             part_of: entry.part_of.clone(),
@@ -164,8 +169,9 @@ impl Ledger {
             kind: Some(entry.kind()),
             says: entry.action.details(entry.aim),
             hits_child: entry.aim == Some(Aim::Child),
+            only_reads,
             executions: effects.executions.clone(),
-            must_fire: entry.must_fire,
+            must_fire: entry.must_fire && !has_looked,
             effect: effects.effect_counts_including_devices(hosts, io),
         })
     }

@@ -3,6 +3,7 @@
 //! The entries themselves are carried out by `faults` and `terminals`, which borrow a [`ClusterContext`] for that.
 
 mod ledger;
+mod readers;
 mod replay;
 mod triggers;
 
@@ -14,6 +15,7 @@ use crate::host::{HostHandle, Hosts, record_event};
 use crate::io::{EntryEdge, Io};
 use crate::view::Members;
 pub(crate) use ledger::{ExecutionId, Ledger};
+pub use readers::only_reads;
 pub(crate) use replay::Replay;
 pub use replay::{FixedTargets, ReplayChange};
 pub(crate) use triggers::{TriggerEvent, Triggers};
