@@ -193,6 +193,12 @@ fn requests_after_the_final_heal_do_not_count() {
 }
 
 #[test]
+fn a_stop_whose_process_has_exited_is_not_reported_as_healed() {
+    let report = on_model(true, &[], json!([{ "at": "4s", "rollout": ["n5"], "away": "1s" }]));
+    assert_eq!(report.row("healed"), "");
+}
+
+#[test]
 fn a_repair_uses_the_password_and_does_not_show_it() {
     let settings = [("requirepass", "s3cret"), ("masterauth", "s3cret")];
     let mut plan = plan(true, &settings, json!([{ "at": "2s", "crash": ["n1", "n2"] }]));

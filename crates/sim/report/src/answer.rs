@@ -221,10 +221,12 @@ fn failed(run: &Summary, has_details: bool) -> Option<AnswerRow> {
 fn healed(run: &Summary) -> Option<AnswerRow> {
     let impact = &run.impact;
     let at = stamp(impact.healed_ns?, second_digits(run));
-    let faults = match impact.healed_faults.as_slice() {
-        [] => "the scenario".to_owned(),
-        faults => shortened_list(faults.iter().map(|fault| run.faults[*fault].id.clone()).collect()),
-    };
+    // The final heal also ends the grace period of a `stop` whose process has long exited, which is nothing to report.
+    if impact.healed_faults.is_empty() {
+        return None;
+    }
+    let faults =
+        shortened_list(impact.healed_faults.iter().map(|fault| run.faults[*fault].id.clone()).collect());
     let has_clients = run.names.clients.len() > run.applications.len();
     let requests = if has_clients { "; later requests do not count" } else { "" };
     Some(AnswerRow::new(
