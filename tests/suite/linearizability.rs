@@ -7,8 +7,8 @@
 
 use proptest::prelude::*;
 use rcsim_check::history::object::{Act, ObjectCall};
-use rcsim_check::history::replay;
-use rcsim_check::history::search::{SearchResult, linearize};
+use rcsim_check::history::search::SearchResult;
+use rcsim_check::history::{linearize, replay};
 use rcsim_observe::{Content, Object};
 use stateright::semantics::{ConsistencyTester, LinearizabilityTester, SequentialSpec};
 
@@ -26,6 +26,11 @@ fn drafts(most: usize) -> impl Strategy<Value = Vec<Draft>> {
 
 fn objects() -> impl Strategy<Value = Object> {
     prop::sample::select(vec![Object::Register, Object::Counter, Object::List])
+}
+
+/// Without any steps for the search, the construction has to decide alone.
+fn budgets() -> impl Strategy<Value = u64> {
+    prop::sample::select(vec![0, u64::MAX])
 }
 
 /// A history of limited length: one that a real object gave, with some answers falsified.
@@ -115,10 +120,11 @@ proptest! {
 
     #[test]
     fn the_search_agrees_with_all_orders_one_by_one(
-        (object, calls) in objects().prop_flat_map(|object| (Just(object), history(object, 6)))
+        (object, calls) in objects().prop_flat_map(|object| (Just(object), history(object, 6))),
+        budget in budgets(),
     ) {
         let expected = has_order(object, &calls, &mut Vec::new());
-        match linearize(object, &calls, u64::MAX).0 {
+        match linearize(object, &calls, budget).0 {
             SearchResult::Linearizable(order) => {
                 prop_assert!(expected, "no order is legal, and {order:?} was found");
                 prop_assert!(replay(object, &calls, &order).is_some() && keeps_to_time(&calls, &order));
@@ -129,15 +135,16 @@ proptest! {
                 prop_assert!(!expected, "an order is legal, and {} was stuck", stuck.call);
                 prop_assert!(replay(object, &calls, &stuck.order).is_some() && keeps_to_time(&calls, &stuck.order));
             }
-            SearchResult::Undecided => prop_assert!(false, "there was no budget"),
+            SearchResult::Undecided => prop_assert!(false, "these objects need no search"),
         }
     }
 
     #[test]
     fn the_witness_is_the_longest_legal_prefix(
-        (object, calls) in objects().prop_flat_map(|object| (Just(object), history(object, 6)))
+        (object, calls) in objects().prop_flat_map(|object| (Just(object), history(object, 6))),
+        budget in budgets(),
     ) {
-        let SearchResult::NotLinearizable(stuck) = linearize(object, &calls, u64::MAX).0 else { return Ok(()) };
+        let SearchResult::NotLinearizable(stuck) = linearize(object, &calls, budget).0 else { return Ok(()) };
         let told_ns = calls[stuck.call].told_ns.expect("only an answered call cannot follow");
         // What was answered later is under way, what began later is not there.
         let begun = calls.iter().filter(|call| call.invoked_ns < told_ns);
@@ -237,9 +244,10 @@ proptest! {
 
     #[test]
     fn another_implementation_says_the_same(
-        (object, calls) in objects().prop_flat_map(|object| (Just(object), history(object, 8)))
+        (object, calls) in objects().prop_flat_map(|object| (Just(object), history(object, 8))),
+        budget in budgets(),
     ) {
-        let (answer, _) = linearize(object, &calls, u64::MAX);
+        let (answer, _) = linearize(object, &calls, budget);
         prop_assert_eq!(matches!(answer, SearchResult::Linearizable(_)), theirs(object, &calls), "{:?}", answer);
     }
 }

@@ -1,8 +1,9 @@
 //! Checks whether the history of the clients is linearizable, key by key.
 //!
-//! A history is linearizable exactly if the history of each key is. So each key is searched separately ([`search`]),
-//! as a register, a counter or a list ([`object`]). In addition, `measures` counts the anomalies that clients
-//! notice: lost updates, stale reads, reads that go back in time, and duplicate effects.
+//! A history is linearizable exactly if the history of each key is. So each key is judged separately, as a
+//! register, a counter or a list ([`object`]). Its order is constructed from the replies (`construction`), and only if that
+//! fails does a [`search`] run. In addition, `measures` counts the anomalies that clients notice: lost updates, stale reads,
+//! reads that go back in time, and duplicate effects.
 //!
 //! An operation takes effect once, between its start and its reply. An operation without a reply may take effect at
 //! any time after its start, or never; the same applies to operations in progress at the end of the run. A refused
@@ -16,6 +17,7 @@ pub mod keys;
 pub mod object;
 pub mod search;
 
+mod construction;
 mod measures;
 
 use rcsim_observe::{Consistency, Content, Object, Operation, Witness};
@@ -26,30 +28,30 @@ use crate::operation_log::{OperationLog, all_slots};
 use crate::stale_reads::StaleRead;
 use keys::{KeyHistories, KeyHistory};
 use object::{ObjectCall, ObjectState};
-use search::{SearchFailure, SearchResult, linearize};
+use search::{SearchFailure, SearchResult};
 
-/// Limit for the search of each key.
-pub const MAX_STEPS_PER_KEY: u64 = 2_000_000;
+/// The search of a key may take so many steps for each of its calls, and [`SPARE_STEPS`] more. So the check of a history
+/// costs time in proportion to its length.
+const STEPS_PER_CALL: u64 = 20;
+const SPARE_STEPS: u64 = 2_000;
 
 /// How many operations of a legal order, and how many possible values, are kept for the report.
 const TAIL: usize = 8;
 const CONTENTS: usize = 4;
 
 /// Checks a history. `ended` are the completed operations in the order of their ends, `open` those in progress at the
-/// end; `stale` are the stale reads among `ended` ([`WriteLedger::stale_reads`](crate::WriteLedger::stale_reads)); `steps_per_key` limits the
-/// search for each key.
+/// end; `stale` are the stale reads among `ended` ([`WriteLedger::stale_reads`](crate::WriteLedger::stale_reads)).
 pub fn judge(
     ended: &OperationLog,
     open: &[Operation],
     stale: &[StaleRead],
     evictions: &Evictions,
-    steps_per_key: u64,
 ) -> Consistency {
     let mut consistency =
         Consistency { stale_reads: measures::stale(ended, stale), ..Consistency::default() };
     ended.visit_groups(&all_slots(), &mut |group| {
         let open: Vec<Operation> = open.iter().filter(|it| group.covers(&it.key)).cloned().collect();
-        judge_keys(KeyHistories::of(&group.operations, &open, evictions), steps_per_key, &mut consistency);
+        judge_keys(KeyHistories::of(&group.operations, &open, evictions), &mut consistency);
     });
     consistency.broken.shared_sort_by(|one, other| one.key.cmp(&other.key));
     consistency.undecided.shared_sort();
@@ -57,11 +59,28 @@ pub fn judge(
     consistency
 }
 
-fn judge_keys(keys: KeyHistories<'_>, steps_per_key: u64, consistency: &mut Consistency) {
+/// Decides whether the calls of one key are linearizable. A search, if one is needed, takes at most `budget` steps. Also
+/// returns the number of steps, with one for each call whose place was constructed.
+pub fn linearize(object: Object, calls: &[ObjectCall], budget: u64) -> (SearchResult, u64) {
+    if let Some(order) = construction::legal_order(object, calls) {
+        return (SearchResult::Linearizable(order), calls.len() as u64);
+    }
+    // The search comes before the bisection, because its witness has all values that the key may have had.
+    let (mut answer, steps) = search::search(object, calls, budget);
+    if answer == SearchResult::Undecided
+        && let Some(failure) = construction::first_failure(object, calls)
+    {
+        answer = SearchResult::NotLinearizable(failure);
+    }
+    (answer, steps)
+}
+
+fn judge_keys(keys: KeyHistories<'_>, consistency: &mut Consistency) {
     consistency.unchecked.extend(keys.unchecked);
     for key in &keys.checked {
         consistency.operations += key.calls.len() as u64;
-        let (answer, steps) = linearize(key.object, &key.calls, steps_per_key);
+        let budget = SPARE_STEPS + STEPS_PER_CALL * key.calls.len() as u64;
+        let (answer, steps) = linearize(key.object, &key.calls, budget);
         consistency.steps += steps;
         match answer {
             SearchResult::Linearizable(_) => consistency.linearizable += 1,
@@ -93,7 +112,7 @@ const fn nothing(object: Object) -> ObjectState {
     }
 }
 
-/// Whether an order of calls is legal, and the final value: the definition of linearizability, for tests.
+/// Whether an order of calls is legal, and the final value. The times of the calls play no part.
 pub fn replay(object: Object, calls: &[ObjectCall], order: &[usize]) -> Option<Content> {
     let mut lists = object::Lists::default();
     let mut state = nothing(object);

@@ -137,7 +137,7 @@ impl KeyHistory<'_> {
     fn settle(&mut self, seen: &BTreeMap<u64, u64>) {
         let calls = std::mem::take(&mut self.calls).into_iter().zip(std::mem::take(&mut self.sources));
         for (mut call, source) in calls {
-            if let Some(number) = written(&call.act)
+            if let Some(number) = call.act.written()
                 && call.told_ns.is_none()
             {
                 match (seen.get(&number), &mut call.act) {
@@ -181,27 +181,14 @@ fn object(calls: &[ObjectCall]) -> Result<Object, Unchecked> {
     }
 }
 
-/// The number that a call writes or appends.
-const fn written(act: &Act) -> Option<u64> {
-    match act {
-        Act::Write(number) => Some(*number),
-        Act::Append { element, .. } => Some(*element),
-        _ => None,
-    }
-}
-
 /// When each number was first read.
 fn first_seen(calls: &[ObjectCall]) -> BTreeMap<u64, u64> {
     let mut seen: BTreeMap<u64, u64> = BTreeMap::new();
     let mut last: &[u64] = &[];
     let mut last_ns: u64 = 0;
-    for call in calls {
+    for call in calls.iter().filter(|call| call.act.is_read()) {
         let Some(told_ns) = call.told_ns else { continue };
-        let numbers: &[u64] = match &call.act {
-            Act::Read(number) => number.as_slice(),
-            Act::List(elements) => elements,
-            _ => continue,
-        };
+        let numbers = call.act.seen();
         // A list mostly begins with all that the last read returned.
         let new = match numbers.strip_prefix(last) {
             Some(rest) if last_ns <= told_ns => rest,
@@ -219,7 +206,7 @@ fn first_seen(calls: &[ObjectCall]) -> BTreeMap<u64, u64> {
 /// Whether a number was read that no call writes, or that two calls write.
 fn is_written_by_others(calls: &[ObjectCall], seen: &BTreeMap<u64, u64>) -> bool {
     let mut writers: BTreeMap<u64, u32> = BTreeMap::new();
-    for number in calls.iter().filter_map(|call| written(&call.act)) {
+    for number in calls.iter().filter_map(|call| call.act.written()) {
         *writers.entry(number).or_default() += 1;
     }
     writers.values().any(|count| *count > 1) || seen.keys().any(|number| !writers.contains_key(number))

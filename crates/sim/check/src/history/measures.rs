@@ -52,19 +52,10 @@ fn example(key: &KeyHistory<'_>, shown_by: usize, against: Option<usize>) -> Exa
     Example { shown_by: key.operation(shown_by), against: against.map(|call| key.operation(call)) }
 }
 
-/// The count that an update returned.
-const fn told(act: &Act) -> Option<u64> {
-    match act {
-        Act::Increment(told) => *told,
-        Act::Append { length, .. } => *length,
-        _ => None,
-    }
-}
-
 fn lost(key: &KeyHistory<'_>, measure: &mut Measure) {
     let mut first = BTreeMap::new();
     for (index, call) in key.calls.iter().enumerate() {
-        let Some(count) = told(&call.act) else { continue };
+        let Some(count) = call.act.count() else { continue };
         if let Some(before) = first.insert(count, index) {
             measure.note(|| example(key, index, Some(before)));
         }
@@ -134,17 +125,19 @@ fn counted_twice(key: &KeyHistory<'_>, measure: &mut Measure) {
     if key.calls.iter().any(|call| matches!(call.act, Act::Write(_))) {
         return;
     }
-    let counts: BTreeSet<u64> = key.calls.iter().filter_map(|call| told(&call.act)).gather();
+    let counts: BTreeSet<u64> = key.calls.iter().filter_map(|call| call.act.count()).gather();
     let unknown = key.calls.iter().filter(|call| call.act == Act::Increment(None)).count() as u64;
     let reached = key.calls.iter().map(reached).max().unwrap_or(0);
     let explained = counts.len() as u64 + unknown;
     // Prefer the first INCR that was retried and skipped a count; otherwise the first one that skipped a count.
     let skips = |index: &usize| {
-        told(&key.calls[*index].act).is_some_and(|count| count > 1 && !counts.contains(&(count - 1)))
+        key.calls[*index].act.count().is_some_and(|count| count > 1 && !counts.contains(&(count - 1)))
     };
     let skipping = || (0..key.calls.len()).filter(skips);
     let again = |index: &usize| key.sources[*index].operation.unanswered;
-    for _ in explained..reached {
+    if explained < reached {
+        // An operator's INCRBY can skip billions of counts, so they are not noted one by one.
+        measure.count += reached - explained - 1;
         measure
             .note(|| example(key, skipping().find(again).or_else(|| skipping().next()).unwrap_or(0), None));
     }
@@ -154,6 +147,6 @@ fn counted_twice(key: &KeyHistory<'_>, measure: &mut Measure) {
 fn reached(call: &ObjectCall) -> u64 {
     match call.act {
         Act::Read(Some(number)) => number,
-        ref act => told(act).unwrap_or(0),
+        ref act => act.count().unwrap_or(0),
     }
 }

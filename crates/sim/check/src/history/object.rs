@@ -16,6 +16,39 @@ pub struct ObjectCall {
     pub act: Act,
 }
 
+/// A start or a reply, in the order of real time.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Moment {
+    at_ns: u64,
+    pub(super) kind: MomentKind,
+}
+
+/// The order of events at the same instant: replies come before starts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum MomentKind {
+    Told,
+    Begin,
+    /// A call that starts and returns at the same instant.
+    ToldAtOnce,
+}
+
+impl Moment {
+    /// This moment comes after all starts.
+    pub(super) const NEVER: Moment = Moment { at_ns: u64::MAX, kind: MomentKind::ToldAtOnce };
+}
+
+impl ObjectCall {
+    pub(super) fn start(&self) -> Moment {
+        Moment { at_ns: self.invoked_ns, kind: MomentKind::Begin }
+    }
+
+    pub(super) fn reply(&self) -> Option<Moment> {
+        let at_ns = self.told_ns?.max(self.invoked_ns);
+        let kind = if at_ns == self.invoked_ns { MomentKind::ToldAtOnce } else { MomentKind::Told };
+        Some(Moment { at_ns, kind })
+    }
+}
+
 /// An operation, with its reply.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Act {
@@ -101,6 +134,33 @@ impl Act {
     /// Whether the operation changes nothing.
     pub const fn is_read(&self) -> bool {
         matches!(self, Act::Read(_) | Act::List(_))
+    }
+
+    /// The number that the operation writes or appends.
+    pub(super) const fn written(&self) -> Option<u64> {
+        match self {
+            Act::Write(number) => Some(*number),
+            Act::Append { element, .. } => Some(*element),
+            _ => None,
+        }
+    }
+
+    /// The count or the length that an update returned.
+    pub(super) const fn count(&self) -> Option<u64> {
+        match self {
+            Act::Increment(told) => *told,
+            Act::Append { length, .. } => *length,
+            _ => None,
+        }
+    }
+
+    /// The numbers that a read returned.
+    pub(super) fn seen(&self) -> &[u64] {
+        match self {
+            Act::Read(number) => number.as_slice(),
+            Act::List(elements) => elements,
+            _ => &[],
+        }
     }
 
     /// The state after the operation; `None` if its reply is impossible in this state.

@@ -21,7 +21,7 @@ use rcsim_observe::{Content, Object};
 use rcsim_protocol::{Gather, SharedSort};
 
 use super::nothing;
-use super::object::{Act, Lists, ObjectCall, ObjectState};
+use super::object::{Act, Lists, Moment, MomentKind, ObjectCall, ObjectState};
 
 /// The maximum number of calls in progress at the same time, including those without a reply.
 const MAX_CALLS_IN_PROGRESS: usize = 128;
@@ -43,7 +43,7 @@ pub enum SearchResult {
 pub struct SearchFailure {
     /// A legal order of all calls with earlier replies, and of some that were in progress.
     pub order: Vec<usize>,
-    /// All values that the key may have had when the failing call returned.
+    /// Values that the key may have had when the failing call returned.
     pub contents: Vec<Content>,
     /// The call whose reply is impossible.
     pub call: usize,
@@ -53,7 +53,7 @@ pub struct SearchFailure {
 type Configuration = (ObjectState, u128);
 
 /// Searches for a linearization of the calls of one key, in at most `budget` steps. Also returns the number of steps.
-pub fn linearize(object: Object, calls: &[ObjectCall], budget: u64) -> (SearchResult, u64) {
+pub(super) fn search(object: Object, calls: &[ObjectCall], budget: u64) -> (SearchResult, u64) {
     let mut search = LinearizationSearch::new(object, calls, budget);
     let answer = match search.run() {
         Ok(None) => SearchResult::Linearizable(search.first_order()),
@@ -98,8 +98,8 @@ impl<'a> LinearizationSearch<'a> {
     }
 
     fn run(&mut self) -> Result<Option<SearchFailure>, BudgetExceeded> {
-        for (_, phase, call) in moments(self.calls) {
-            if phase == MomentKind::Begin {
+        for (moment, call) in moments(self.calls) {
+            if moment.kind == MomentKind::Begin {
                 self.begin(call)?;
             } else if let Some(stuck) = self.answered(call)? {
                 return Ok(Some(stuck));
@@ -245,25 +245,12 @@ impl<'a> LinearizationSearch<'a> {
     }
 }
 
-/// The order of events at the same instant: replies come before starts.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum MomentKind {
-    Told,
-    Begin,
-    /// A call that starts and returns at the same instant.
-    ToldAtOnce,
-}
-
 /// All starts and replies in order of time.
-fn moments(calls: &[ObjectCall]) -> Vec<(u64, MomentKind, u32)> {
+fn moments(calls: &[ObjectCall]) -> Vec<(Moment, u32)> {
     let mut moments = Vec::with_capacity(2 * calls.len());
-    for (index, call) in calls.iter().enumerate() {
-        moments.push((call.invoked_ns, MomentKind::Begin, index as u32));
-        if let Some(told_ns) = call.told_ns {
-            let told_ns = told_ns.max(call.invoked_ns);
-            let phase = if told_ns == call.invoked_ns { MomentKind::ToldAtOnce } else { MomentKind::Told };
-            moments.push((told_ns, phase, index as u32));
-        }
+    for (index, call) in (0..).zip(calls) {
+        moments.push((call.start(), index));
+        moments.extend(call.reply().map(|reply| (reply, index)));
     }
     moments.sort_unstable();
     moments

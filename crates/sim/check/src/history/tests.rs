@@ -30,9 +30,49 @@ fn a_read_of_an_older_value_cannot_follow() {
 
 #[test]
 fn a_small_budget_is_an_honest_unknown() {
-    let calls: Vec<ObjectCall> = (0..12).map(|number| call((0, 100), Act::Write(number))).collect();
-    assert_eq!(linearize(Object::Register, &calls, 50).0, SearchResult::Undecided);
-    assert!(matches!(linearize(Object::Register, &calls, 1_000_000).0, SearchResult::Linearizable(_)));
+    // A counter that is also set is the one kind of key that needs the search.
+    let mut calls: Vec<ObjectCall> = (0..12).map(|number| call((0, 100), Act::Write(number))).collect();
+    calls.push(call((101, 102), Act::Increment(Some(6))));
+    assert_eq!(linearize(Object::Counter, &calls, 50).0, SearchResult::Undecided);
+    assert!(matches!(linearize(Object::Counter, &calls, 1_000_000).0, SearchResult::Linearizable(_)));
+}
+
+/// A paused master answers 600 waiting requests at once. The clients have given up on every other write.
+fn operations_during_a_pause(object: Object) -> Vec<Operation> {
+    let mut operations = Vec::new();
+    for number in 1..=300 {
+        let times = (number, 1_000 + number);
+        let (write, read) = match object {
+            Object::Register => (set(times, number), get(1, times, Some(number))),
+            Object::Counter => (incr(times, number as i64), get(1, times, Some(number))),
+            Object::List => (push(times, number, number as i64), list(times, &Vec::from_iter(1..=number))),
+        };
+        let outcome = if number % 2 == 0 { OperationOutcome::Unknown } else { write.outcome.clone() };
+        operations.extend([Operation { outcome, ..write }, read]);
+    }
+    operations
+}
+
+#[test]
+fn any_number_of_overlapping_operations_is_decided_in_few_steps() {
+    for object in [Object::Register, Object::Counter, Object::List] {
+        let mut operations = operations_during_a_pause(object);
+        let found = judged(&operations);
+        assert_eq!((found.is_linearizable(), found.steps), (Some(true), 600), "{object:?}");
+
+        let late = (2_000, 2_001);
+        let stale = if object == Object::List { list(late, &[1]) } else { get(1, late, None) };
+        operations.push(stale.clone());
+        let found = judged(&operations);
+        assert_eq!(found.is_linearizable(), Some(false), "{object:?}");
+        assert_eq!((found.broken[0].legal, &found.broken[0].stuck), (600, &stale), "{object:?}");
+    }
+}
+
+#[test]
+fn skipped_counts_are_not_visited_one_by_one() {
+    let found = judged(&[incr((0, 1), 1), incr((2, 3), 1 << 60)]);
+    assert_eq!((found.duplicated_effects.count, found.is_linearizable()), ((1 << 60) - 2, Some(false)));
 }
 
 #[test]
@@ -40,7 +80,7 @@ fn many_calls_without_an_answer_cost_little_where_they_are_alike() {
     let mut calls: Vec<ObjectCall> =
         (0..100).map(|at| ObjectCall { invoked_ns: at, told_ns: None, act: Act::Increment(None) }).collect();
     calls.extend((0..100).map(|at| call((100 + 2 * at, 101 + 2 * at), Act::Increment(Some(2 * at + 2)))));
-    let (answer, steps) = linearize(Object::Counter, &calls, 1_000_000);
+    let (answer, steps) = search::search(Object::Counter, &calls, 1_000_000);
     assert!(matches!(answer, SearchResult::Linearizable(order) if order.len() == 200));
     assert!(steps < 20_000, "{steps}");
     calls.push(call((400, 401), Act::Increment(Some(202))));
@@ -74,7 +114,7 @@ fn push(times: (u64, u64), element: u64, told: i64) -> Operation {
 fn judged(operations: &[Operation]) -> Consistency {
     let operations = &operations.into();
     let stale = crate::stale_reads::stale_reads(operations, &all_slots(), &[], &Evictions::new());
-    judge(operations, &[], &stale, &Evictions::new(), MAX_STEPS_PER_KEY)
+    judge(operations, &[], &stale, &Evictions::new())
 }
 
 #[test]
@@ -129,7 +169,7 @@ fn what_was_refused_had_no_effect_and_what_is_unknown_may_have_had_one() {
     assert_eq!(judged(&late).is_linearizable(), Some(false), "seen and gone");
     // The operation was in progress when the run ended.
     assert_eq!(
-        judge(&[read(Some(1))][..].into(), &[unknown], &[], &Evictions::new(), 100).is_linearizable(),
+        judge(&[read(Some(1))][..].into(), &[unknown], &[], &Evictions::new()).is_linearizable(),
         Some(true)
     );
 }
@@ -137,8 +177,7 @@ fn what_was_refused_had_no_effect_and_what_is_unknown_may_have_had_one() {
 #[test]
 fn an_evicted_key_is_named_and_not_judged() {
     let operations = [set((0, 1), 1), get(0, (4, 5), None)];
-    let judged =
-        judge(&operations[..].into(), &[], &[], &Evictions::from([(b"k"[..].into(), 3)]), MAX_STEPS_PER_KEY);
+    let judged = judge(&operations[..].into(), &[], &[], &Evictions::from([(b"k"[..].into(), 3)]));
     assert_eq!(judged.unchecked, [("k".into(), Unchecked::Evicted)]);
 }
 

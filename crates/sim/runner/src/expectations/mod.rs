@@ -296,8 +296,7 @@ impl Expectations {
                     let open = world.unfinished_operations(now_ns);
                     let evictions = ledger.evictions();
                     let stale = ledger.stale_reads(operations, &ledger.losses());
-                    let consistency =
-                        history::judge(operations, &open, &stale, evictions, history::MAX_STEPS_PER_KEY);
+                    let consistency = history::judge(operations, &open, &stale, evictions);
                     item.judge_order(*wanted, &consistency);
                 }
                 other => {

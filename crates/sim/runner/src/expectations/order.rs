@@ -4,6 +4,10 @@ use rcsim_observe::Consistency;
 
 use super::miss::Miss;
 
+/// Only a key that gets both SET and INCR can be undecided.
+const HOW_TO_DECIDE: &str =
+    "give the clients that SET and those that INCR each their own `prefix`, or lower their `concurrency`";
+
 /// The result, and the way in which the expectation was missed.
 pub(super) fn judge(wanted: bool, consistency: &Consistency) -> (Miss, Result<String, String>) {
     let broken = consistency.broken.len();
@@ -23,7 +27,9 @@ pub(super) fn judge(wanted: bool, consistency: &Consistency) -> (Miss, Result<St
         None if consistency.undecided.is_empty() => (Miss::Unseen, Err("no key could be checked".to_owned())),
         None => {
             let undecided = consistency.undecided.len();
-            (Miss::Undecided, Err(format!("the check reached its step limit on {undecided} of {keys} keys")))
+            let why =
+                format!("the check reached its step limit on {undecided} of {keys} keys; {HOW_TO_DECIDE}");
+            (Miss::Undecided, Err(why))
         }
     }
 }
@@ -42,7 +48,10 @@ mod tests {
         let open = Consistency { undecided: vec!["k".into()], ..good };
         assert_eq!(
             judge(true, &open),
-            (Miss::Undecided, Err("the check reached its step limit on 1 of 4 keys".to_owned()))
+            (
+                Miss::Undecided,
+                Err(format!("the check reached its step limit on 1 of 4 keys; {HOW_TO_DECIDE}"))
+            )
         );
         assert_eq!(judge(false, &open).0, Miss::Undecided);
         let none =

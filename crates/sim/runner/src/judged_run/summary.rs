@@ -193,7 +193,7 @@ impl<'a> FinalState<'a> {
         let (late_writes, losses): (Vec<Loss>, Vec<Loss>) = losses.into_iter().partition(Loss::is_late_write);
         let unfinished = world.unfinished_operations(now_ns);
         let consistency = (options.history || expects_linearizability(scenario))
-            .then(|| history::judge(operations, &unfinished, &stale, evictions, history::MAX_STEPS_PER_KEY));
+            .then(|| history::judge(operations, &unfinished, &stale, evictions));
         let tallies = world.applications().tallies(now_ns);
         let applications = applications::describe(world, &tallies, &faults, &losses);
         FinalState {
