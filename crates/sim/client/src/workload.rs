@@ -23,11 +23,25 @@ pub(crate) use queues::BLOCK_MS;
 /// Elements are unique in the run: the client's number is stored above this bit.
 const CLIENT_SHIFT: u32 = 40;
 
-/// A read returns a whole list or set, so a run's cost would grow with the square of its length. From this time on, in
-/// ns, their sizes are limited.
-const LIMITED_FROM_NS: u64 = 300_000_000_000;
-/// A list with this many elements is then replaced by a new key.
-const FULL_LIST: usize = 64;
+/// A list with this many elements is replaced by a new key.
+const FULL_LIST: SizeLimit = SizeLimit { early: 256, late: 64 };
+
+/// A read returns a whole list or set, so without a limit on their size a run's cost would grow with the square of its
+/// length. A short run can afford more elements than a long one.
+#[derive(Clone, Copy)]
+struct SizeLimit {
+    early: usize,
+    late: usize,
+}
+
+impl SizeLimit {
+    /// The lower limit applies from this time on, in ns.
+    const LATE_FROM_NS: u64 = 300_000_000_000;
+
+    const fn at(self, now_ns: u64) -> usize {
+        if now_ns < SizeLimit::LATE_FROM_NS { self.early } else { self.late }
+    }
+}
 
 /// The workload of one client.
 #[derive(Clone, Debug)]
@@ -39,8 +53,8 @@ pub(crate) struct Workload {
     element: u64,
     /// The elements of each key that the client knows.
     members: BTreeMap<u32, KnownElements>,
-    /// The keys whose lists were full in the last reply.
-    full_lists: BTreeSet<u32>,
+    /// The length of each list in the last reply, if that is long enough for the list to be replaced at some time.
+    long_lists: BTreeMap<u32, usize>,
     /// The streams whose consumer group exists.
     groups: BTreeSet<u32>,
     /// The client's name in consumer groups.
@@ -59,7 +73,7 @@ impl Workload {
             load: load.clone(),
             element: u64::from(index) << CLIENT_SHIFT,
             members: BTreeMap::new(),
-            full_lists: BTreeSet::new(),
+            long_lists: BTreeMap::new(),
             groups: BTreeSet::new(),
             consumer: format!("worker:{index}").into(),
         }
@@ -75,7 +89,8 @@ impl Workload {
             WorkloadKind::Counters if is_read => self.get(number),
             WorkloadKind::Counters => self.increment(number),
             WorkloadKind::Lists => {
-                if now_ns >= LIMITED_FROM_NS && self.full_lists.remove(&number) {
+                if self.long_lists.get(&number).is_some_and(|length| *length >= FULL_LIST.at(now_ns)) {
+                    self.long_lists.remove(&number);
                     self.keys.replace(number);
                 }
                 self.list(number, is_read)
@@ -212,9 +227,9 @@ impl Workload {
             _ => return,
         };
         if plan.key == self.keys.key(plan.number).name {
-            match length >= FULL_LIST {
-                true => self.full_lists.insert(plan.number),
-                false => self.full_lists.remove(&plan.number),
+            match length >= FULL_LIST.late {
+                true => self.long_lists.insert(plan.number, length),
+                false => self.long_lists.remove(&plan.number),
             };
         }
     }

@@ -9,11 +9,11 @@ use std::sync::Arc;
 use rcsim_observe::{FieldWrite, OperationKind, OperationOutcome};
 use rcsim_protocol::Command;
 
-use super::{LIMITED_FROM_NS, Workload, lifetime};
+use super::{SizeLimit, Workload, lifetime};
 use crate::planned_operation::PlannedOperation;
 
-/// The most members that a client has in one set, from [`LIMITED_FROM_NS`] on.
-const FULL_SET: usize = 32;
+/// The most members that a client has in one set.
+const FULL_SET: SizeLimit = SizeLimit { early: 64, late: 32 };
 /// The number of fields in a hash.
 const FIELDS: u32 = 8;
 /// The number of players on a leaderboard.
@@ -32,7 +32,7 @@ impl Workload {
             return self.single(number, OperationKind::Members, &["SMEMBERS"], &[]);
         }
         let own = self.members.entry(number).or_default();
-        let is_full = now_ns >= LIMITED_FROM_NS && own.len() >= FULL_SET;
+        let is_full = own.len() >= FULL_SET.at(now_ns);
         let oldest = if own.is_empty() || (draw(2) == 0 && !is_full) { None } else { own.pop_front() };
         if let Some(member) = oldest {
             let plan =

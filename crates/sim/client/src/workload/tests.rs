@@ -153,3 +153,29 @@ fn a_lock_is_released_by_a_script_after_the_work() {
     assert_eq!((&release.kind, pause_ns), (&OperationKind::Unlock(token), 9));
     assert!(words(&release)[0].ends_with(&format!("1 c1:0 {token}")), "{release:?}");
 }
+
+#[test]
+fn a_list_is_replaced_at_its_limit_from_the_start_of_a_run() {
+    for (now_ns, limit) in [(0, 256), (300 * SECOND, 64)] {
+        let mut work = workload(WorkloadKind::Lists, |load| load.keys = 1);
+        for length in 1..=limit {
+            let push = work.next(now_ns, &mut |_| 0);
+            assert_eq!(&*push.key, "c1:0");
+            work.sequel(&push, &OperationOutcome::Counted(length));
+        }
+        assert_eq!(&*work.next(now_ns, &mut |_| 0).key, "{c1:0}:1");
+    }
+}
+
+#[test]
+fn a_set_stops_growing_at_its_limit_from_the_start_of_a_run() {
+    for (now_ns, limit) in [(0, 64), (300 * SECOND, 32)] {
+        let mut work = workload(WorkloadKind::Sets, |load| load.keys = 1);
+        for _ in 0..limit {
+            let addition = work.next(now_ns, &mut |_| 0);
+            assert!(matches!(addition.kind, OperationKind::AddMember(_)));
+            work.sequel(&addition, &OperationOutcome::Counted(1));
+        }
+        assert!(matches!(work.next(now_ns, &mut |_| 0).kind, OperationKind::RemoveMember(_)));
+    }
+}
