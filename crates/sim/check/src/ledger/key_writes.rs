@@ -328,13 +328,17 @@ impl KeyWrites {
         counts
             .values()
             .for_each(|counts| KeyWrites::find_repeated_counts(acks, counts, owner, &mut forgotten));
-        for (kind, value) in twice {
-            let is_it = |ack: &AcknowledgedWrite| ack.change.kind == *kind && ack.change.value == *value;
-            let same = || (0..acks.len()).filter(|index| is_it(&acks[*index]));
+        let mut removals: BTreeMap<(ChangeKind, u64), Vec<usize>> = BTreeMap::new();
+        for (index, ack) in acks.iter().enumerate() {
+            let removal = (ack.change.kind, ack.change.value);
+            if twice.contains(&removal) {
+                removals.entry(removal).or_default().push(index);
+            }
+        }
+        for same in removals.values() {
             // The one that counts is that of the present owner.
-            let counts =
-                same().rfind(|index| owner.acknowledged(&acks[*index])).or_else(|| same().next_back());
-            same().filter(|index| Some(*index) != counts).for_each(|index| forgotten[index] = true);
+            let counts = same.iter().rfind(|index| owner.acknowledged(&acks[**index])).or(same.last());
+            same.iter().filter(|index| Some(*index) != counts).for_each(|index| forgotten[*index] = true);
         }
         forgotten
     }

@@ -5,7 +5,7 @@ use rcsim_observe::summary::ProgramRun;
 use rcsim_observe::{
     Doubt, EventKind, FaultExecution, FaultLedger, LastingOutage, NodeStatus, Place, Summary, WorldView,
 };
-use rcsim_scenario::{Action, FaultTimes, MemberRole, Origin, Scenario};
+use rcsim_scenario::{Action, Entry, FaultTimes, MemberRole, Origin, Scenario};
 use rcsim_world::World;
 
 use super::is_expected;
@@ -67,13 +67,20 @@ fn lacks_cluster(run: &Summary) -> bool {
 
 /// Each random fault may be without effect, but not all of them. Whether faults have met a user's program is another doubt.
 fn idle_nemesis(plan: &Scenario, run: &Summary) -> Option<Doubt> {
-    let entries = plan.timeline.iter().filter(|entry| entry.checks().is_none());
-    let drawn = entries.zip(&run.faults).filter(|(entry, _)| entry.origin.is_drawn());
+    let drawn = entries_with_ledgers(plan, run).filter(|(entry, _)| entry.origin.is_drawn());
     let ledgers: Vec<&FaultLedger> = drawn.map(|(_, ledger)| ledger).collect();
     let has_begun = ledgers.iter().any(|it| !it.executions.is_empty());
     // A generated scenario tests its settings and its clients too.
     let is_tried = if plan.is_generated() { has_begun } else { ledgers.iter().any(|it| it.fired()) };
     (!ledgers.is_empty() && !is_tried && !plan.runs_programs()).then_some(Doubt::IdleNemesis { has_begun })
+}
+
+/// The ledgers are in the order of their entries, so a long timeline needs no search by id.
+fn entries_with_ledgers<'a>(
+    plan: &'a Scenario,
+    run: &'a Summary,
+) -> impl Iterator<Item = (&'a Entry, &'a FaultLedger)> {
+    plan.timeline.iter().filter(|entry| entry.checks().is_none()).zip(&run.faults)
 }
 
 /// A call of `redis-cli --cluster` that no other entry can have disturbed, and that failed although its entry states no
@@ -134,19 +141,25 @@ fn missing_failover(plan: &Scenario, run: &Summary) -> Option<Doubt> {
     if plan.is_generated() || has_election.contains(&true) {
         return None;
     }
-    let is_random =
-        |it: &&FaultLedger| plan.entry(&it.id).is_some_and(|entry| entry.origin == Origin::Nemesis);
-    let mut executions = run.faults.iter().filter(is_random).flat_map(|it| &it.executions);
+    let random = entries_with_ledgers(plan, run).filter(|(entry, _)| entry.origin == Origin::Nemesis);
+    let mut executions = random.flat_map(|(_, ledger)| &ledger.executions);
     executions.find_map(|fault| unreplaced_master(plan, run, fault))
 }
 
 /// A master that this fault alone took away for longer than a failover takes, although one of its replicas was unharmed.
 fn unreplaced_master(plan: &Scenario, run: &Summary, fault: &FaultExecution) -> Option<Doubt> {
     let due_ns = fault.start_ns + FaultTimes::of(plan).failover_ms() * 1_000_000;
-    let outage = run.impact.downtimes.iter().find(|it| (fault.start_ns..due_ns).contains(&it.from_ns))?;
+    let downtimes = &run.impact.downtimes;
+    let next = downtimes.partition_point(|it| it.from_ns < fault.start_ns);
+    let outage = downtimes.get(next).filter(|it| it.from_ns < due_ns)?;
     let shard = outage.shards.first()?;
     let phase = shard.phases(outage.until_ns).next()?;
     let master = phase.master?;
+    let is_gone = matches!(phase.cause, DownCause::ProcessDown | DownCause::Paused | DownCause::CutOff);
+    // Most faults are too short. They must not get as far as the comparison with all others.
+    if !is_gone || phase.ns.end <= due_ns {
+        return None;
+    }
     let master_name = run.names.place(master);
     let all = run.faults.iter().filter(|it| !it.only_reads).flat_map(|it| &it.executions);
     let others = Vec::from_iter(all.filter(|it| it.start_ns < due_ns && !std::ptr::eq(*it, fault)));
@@ -161,7 +174,6 @@ fn unreplaced_master(plan: &Scenario, run: &Summary, fault: &FaultExecution) -> 
     let has_replica = plan.cluster.members().iter().any(|it| it.role == role && is_unharmed(&it.name));
     // If all slots are down at once, it is the clients that are cut off.
     let is_alone = outage.shards.iter().filter(|it| it.from_ns == shard.from_ns).count() == 1;
-    let is_gone = matches!(phase.cause, DownCause::ProcessDown | DownCause::Paused | DownCause::CutOff);
-    (has_replica && is_alone && is_undisturbed && is_gone && phase.ns.end > due_ns)
+    (has_replica && is_alone && is_undisturbed)
         .then_some(Doubt::NoFailover { master, down_ns: phase.ns.end - phase.ns.start })
 }
