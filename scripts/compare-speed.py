@@ -4,6 +4,9 @@
 Each version is a commit of this repository or the path of a program. A commit is built with `cargo install`, and also
 as the dependency of an empty crate, and both builds are timed. The two versions then take turns on one core. Times are
 processor seconds, and each figure is the median of all rounds. The last two rows need redis-server and redis-benchmark.
+
+With --growth it takes one version, and measures what ten times the minutes or the faults cost. It then fails if any row
+takes more than twelve times the time or the memory.
 """
 
 import argparse
@@ -17,6 +20,7 @@ import tempfile
 import time
 from collections.abc import Callable
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -24,6 +28,8 @@ REPOSITORY = Path(__file__).resolve().parent.parent
 PORT = 31700
 # These exit codes mean that rcsim has refused its input, that it has crashed, or that cargo has failed.
 ERRORS = (2, 70, 101)
+# Ten times the work may cost so many times the time, and so many times the memory.
+MOST_GROWTH = 12
 
 Json = dict[str, Any]
 
@@ -90,6 +96,19 @@ def one_crash(seconds: int, clients: list[Json]) -> str:
     return scenario(f"{seconds}s", "4s", clients, timeline=[{"at": "15s", "crash": "n2", "for": "12s"}])
 
 
+def five_keys(workload: str, minutes: int) -> str:
+    """A client that keeps its rate on few keys, while each master in turn is paused, and then one crashes."""
+    client = {"name": "app", "workload": workload, "keys": 5, "concurrency": 100_000}
+    pauses = [{"at": f"{5 * number}s", "pause": f"n{number}", "for": "3s"} for number in (1, 2, 3)]
+    return scenario(f"{minutes}min", "4s", [client], timeline=[*pauses, {"at": "25s", "crash": "n1", "for": "12s"}])
+
+
+def short_pauses(thousands: int) -> str:
+    """A nemesis pauses a node in each millisecond, which never leads to a failover."""
+    nemesis = {"from": "1s", "to": f"{1 + thousands}s", "faults": {"pause": 1}, "gap": ["1ms"] * 2}
+    return scenario(f"{2 + thousands}s", "15s", [], nemesis={**nemesis, "length": ["1ms"] * 2})
+
+
 def many_keys(count: int) -> str:
     """One client writes each key about three times."""
     writer = {"name": "cache", "keys": count, "reads": "1/10", "rate": f"{count // 12}/s", "concurrency": 128}
@@ -151,6 +170,27 @@ WORKS = [
     Work("400 idle nodes for 20 s", RUN, lambda _: idle(400, 20)),
     Work("6 server binaries for 90 s with faults", RUN + " --server redis-server", durability, 90),
     Work("`serve`, 300,000 pipelined SETs", f"serve --speed 0 --port {PORT}"),
+]
+WORKLOADS = [
+    "registers",
+    "counters",
+    "lists",
+    "multi-key",
+    "transactions",
+    "sessions",
+    "rate-limiter",
+    "cache-aside",
+    "sets",
+    "hashes",
+    "leaderboards",
+    "streams",
+    "queues",
+    "locks",
+]
+# The JSON report includes the check for linearizability.
+GROWING_WORKS = [
+    *(Work(f"`{it}`, 20 minutes", RUN + " --format json", partial(five_keys, it), 20) for it in WORKLOADS),
+    Work("50,000 short pauses", RUN, short_pauses, 50),
 ]
 
 
@@ -255,22 +295,44 @@ def compare(old: Path, new: Path, works: list[Work], rounds: int, folder: Path) 
         print(f"\nDoctor prints its first line after {seconds_to_diagnosis(new, folder):.2f} s of real time.")
 
 
+def has_linear_growth(rcsim: Path, works: list[Work], rounds: int, folder: Path) -> bool:
+    """Prints the table of growth, and returns whether all rows are within the limit."""
+    print("| Work | Seconds | MiB | Time ÷ that of a tenth | Memory ÷ that of a tenth |\n|---|--:|--:|--:|--:|")
+    factors = []
+    for work in works:
+        costs = [[measure(rcsim, work, size, folder) for size in (work.size, work.size // 10)] for _ in range(rounds)]
+        whole, tenth = (median(list(column)) for column in zip(*costs, strict=True))
+        of_time = whole.seconds / tenth.seconds
+        of_memory = whole.mebibytes / tenth.mebibytes
+        figures = f"{whole.seconds:.2g} | {whole.mebibytes:.0f} | {of_time:.1f} | {of_memory:.1f}"
+        print(f"| {work.name} | {figures} |", flush=True)
+        factors += [of_time, of_memory]
+    return all(factor <= MOST_GROWTH for factor in factors)
+
+
+def program(version: str, folder: Path) -> Path:
+    """The program of a version, which is built in the folder if it is a commit."""
+    return Path(version).resolve() if Path(version).is_file() else build(version, folder)
+
+
 def main() -> None:
     """Reads the arguments, builds what is no program yet, and compares."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("old", help="a commit, or the path of an rcsim program")
     parser.add_argument("new", nargs="?", default="HEAD", help="the same; HEAD by default")
+    parser.add_argument("--growth", action="store_true", help="measure how the cost of the first version grows")
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--only", default="", metavar="TEXT", help="measure only the rows that contain this text")
     arguments = parser.parse_args()
 
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
-        old, new = (
-            Path(version).resolve() if Path(version).is_file() else build(version, folder / side)
-            for side, version in (("old", arguments.old), ("new", arguments.new))
-        )
-        compare(old, new, [work for work in WORKS if arguments.only in work.name], arguments.rounds, folder)
+        works = [work for work in (GROWING_WORKS if arguments.growth else WORKS) if arguments.only in work.name]
+        old = program(arguments.old, folder / "old")
+        if not arguments.growth:
+            compare(old, program(arguments.new, folder / "new"), works, arguments.rounds, folder)
+        elif not has_linear_growth(old, works, arguments.rounds, folder):
+            sys.exit(f"ten times the work has cost more than {MOST_GROWTH} times the time or the memory")
 
 
 if __name__ == "__main__":
