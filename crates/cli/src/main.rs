@@ -8,6 +8,7 @@
 //! | [`output`] | the terminal, the parts of reports, and output files |
 //! | [`exit`] | exit codes, and the errors that end a command |
 //! | [`interrupt`] | Ctrl-C, SIGTERM and SIGHUP |
+//! | [`background`] | threads that watch a command |
 //! | [`file_limit`] | the limit on open files |
 //! | [`stopwatch`] | measures real time |
 
@@ -27,6 +28,7 @@ use crate::input::{arguments, compose, secrets, unused_options};
 use crate::output::failure;
 use crate::output::terminal::Terminal;
 
+mod background;
 mod commands;
 mod exit;
 mod file_limit;

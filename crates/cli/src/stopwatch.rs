@@ -24,15 +24,33 @@ impl Stopwatch {
 }
 
 /// The processor time that the calling thread has used.
-#[cfg(unix)]
 pub(crate) fn thread_time() -> Duration {
-    let time = rustix::time::clock_gettime(rustix::time::ClockId::ThreadCPUTime);
-    Duration::try_from(time).expect("processor time is not negative")
+    processor_time(Scope::Thread)
+}
+
+/// The processor time that all threads have used.
+pub(crate) fn process_time() -> Duration {
+    processor_time(Scope::Process)
+}
+
+enum Scope {
+    Thread,
+    Process,
+}
+
+#[cfg(unix)]
+fn processor_time(scope: Scope) -> Duration {
+    use rustix::time::{ClockId, clock_gettime};
+    let clock = match scope {
+        Scope::Thread => ClockId::ThreadCPUTime,
+        Scope::Process => ClockId::ProcessCPUTime,
+    };
+    Duration::try_from(clock_gettime(clock)).expect("processor time is not negative")
 }
 
 /// Real time instead, which is the same on an idle machine.
 #[cfg(not(unix))]
-pub(crate) fn thread_time() -> Duration {
+fn processor_time(_: Scope) -> Duration {
     static START: std::sync::LazyLock<Instant> = std::sync::LazyLock::new(Instant::now);
     START.elapsed()
 }

@@ -7,6 +7,9 @@ use crate::input::arguments::ScenarioArguments;
 use crate::input::source::{self, ScenarioSource};
 use crate::output::terminal::Terminal;
 
+/// A terminal shows this text meanwhile.
+pub(crate) const PROGRESS: &str = "trying other settings";
+
 /// Adds the tried changes to a finished run of this source, if it has lost anything.
 pub(crate) fn add(
     run: &mut Summary,

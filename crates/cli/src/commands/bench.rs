@@ -10,6 +10,7 @@ use crate::exit::{CommandError, Exit};
 use crate::input::arguments::{BenchArguments, ScenarioArguments};
 use crate::input::servers::OpenBinaries;
 use crate::input::source;
+use crate::output::progress::Spinner;
 use crate::output::terminal::Terminal;
 use crate::stopwatch::{Stopwatch, thread_time};
 use table::Printer;
@@ -31,6 +32,8 @@ const FAILOVER_SEEDS: u64 = 20;
 /// Duration of the warm-up of a cluster with clients, in ms, so that they have their slot maps and connections. It also
 /// keeps the start of server binaries out of the measurement.
 const WARM_UP_MS: u64 = 200;
+/// A terminal shows this text while a row is measured.
+const PROGRESS: &str = "measuring";
 
 /// Measures a cluster of each size, with or without clients, and prints a line for each.
 pub(crate) fn bench(arguments: &BenchArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
@@ -86,7 +89,9 @@ fn with_faults(
             let seconds = arguments.seconds.unwrap_or(FAULTY_SECONDS);
             let watch = Stopwatch::start();
             let before = thread_time();
-            let run = rcsim_runner::bench_scenario(&scenario, seconds, arguments.seed, servers)?;
+            let run = Spinner::during(PROGRESS, printer.terminal, || {
+                rcsim_runner::bench_scenario(&scenario, seconds, arguments.seed, servers)
+            })?;
             let ms = if servers.is_empty() {
                 (thread_time() - before).as_secs_f64() * 1000.0
             } else {
@@ -118,7 +123,7 @@ fn quiet(arguments: &BenchArguments, servers: &Servers, printer: Printer<'_>) ->
         if !servers.is_empty() {
             cluster.run(WARM_UP_MS);
         }
-        let (run, wall_ms) = measure(&mut cluster, seconds)?;
+        let (run, wall_ms) = measure(&mut cluster, seconds, printer.terminal)?;
         table.row(&[
             nodes.to_string(),
             seconds.to_string(),
@@ -144,7 +149,7 @@ fn under_load(
         let mut cluster = BenchCluster::with_servers(nodes, clients, arguments.seed, servers)?;
         cluster.run(WARM_UP_MS);
         let seconds = arguments.seconds.unwrap_or(5);
-        let (run, wall_ms) = measure(&mut cluster, seconds)?;
+        let (run, wall_ms) = measure(&mut cluster, seconds, printer.terminal)?;
         table.row(&[
             nodes.to_string(),
             clients.to_string(),
@@ -200,7 +205,12 @@ fn plain_failover() -> Scenario {
     scenario
 }
 
-fn measure(cluster: &mut BenchCluster, seconds: u32) -> Result<(BenchRun, f64), CommandError> {
+fn measure(
+    cluster: &mut BenchCluster,
+    seconds: u32,
+    terminal: &Terminal,
+) -> Result<(BenchRun, f64), CommandError> {
+    let _spinner = Spinner::new(PROGRESS, terminal);
     let watch = Stopwatch::start();
     let run = cluster.run(u64::from(seconds) * 1000);
     let wall_ms = watch.millis();

@@ -1,7 +1,6 @@
 //! `rcsim cli`: runs a scenario up to a given time, and then `redis-cli`.
 
 use std::io::IsTerminal;
-use std::sync::atomic::Ordering;
 
 use rcsim_observe::summary::ProgramRun;
 use rcsim_scenario::CommandLine;
@@ -10,6 +9,7 @@ use crate::exit::{CommandError, Exit};
 use crate::input::arguments::CallArguments;
 use crate::input::{servers, source};
 use crate::interrupt;
+use crate::output::progress::Spinner;
 use crate::output::terminal::Terminal;
 
 /// Runs the scenario and the program, and prints the program's output. The exit code is that of the program.
@@ -24,17 +24,10 @@ pub(crate) fn call(arguments: &CallArguments, terminal: &Terminal) -> Result<Exi
     // Like redis-cli, which also looks where its output goes.
     let line = if std::io::stdout().is_terminal() { line.at_terminal() } else { line };
     let at = arguments.at.unwrap_or(scenario.until);
-    let interrupted = interrupt::flag();
-    let go_on = || !interrupted.load(Ordering::Relaxed);
-    let run = rcsim_runner::call_program_with_servers(
-        &scenario,
-        seed,
-        &servers,
-        at,
-        line,
-        arguments.limit,
-        &go_on,
-    )?;
+    let run = interrupt::promptly(|go_on| {
+        let _spinner = Spinner::new("simulating", terminal);
+        rcsim_runner::call_program_with_servers(&scenario, seed, &servers, at, line, arguments.limit, go_on)
+    })?;
     show(&run, terminal)?;
     let shown = run.shown();
     let is_local = |line: &str| line.starts_with("Could not connect to ") && line.contains(" at 127.0.0.1:");
@@ -46,7 +39,7 @@ pub(crate) fn call(arguments: &CallArguments, terminal: &Terminal) -> Result<Exi
     }
     match run.ended {
         Some(end) => Ok(Exit::Program(end.status)),
-        None if !go_on() => {
+        None if interrupt::was_pressed() => {
             terminal.interrupted("redis-cli did not finish; its output so far is above");
             Ok(Exit::Interrupted)
         }

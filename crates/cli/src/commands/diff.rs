@@ -8,6 +8,7 @@ use crate::exit::{CommandError, Exit};
 use crate::input::arguments::{DiffArguments, RunArguments, ScenarioArguments, ServerArguments, TableFormat};
 use crate::input::source::ScenarioSource;
 use crate::input::{servers, source};
+use crate::output::progress::Spinner;
 use crate::output::reproduction;
 use crate::output::terminal::{Ansi, Terminal};
 
@@ -49,8 +50,10 @@ pub(crate) fn diff(arguments: &DiffArguments, terminal: &Terminal) -> Result<Exi
     let (other_servers, other, other_seed, other_command) =
         run(other, &other_source, &others, &arguments.servers.replaced_by(&arguments.other_servers))?;
     let sides = [(&one, one_seed, &one_servers), (&other, other_seed, &other_servers)];
+    let spinner = Spinner::new("simulating both runs", terminal);
     let parted = part_until(sides, arguments.until.map(Span::as_nanos))?;
     let states = parted.states(sides);
+    drop(spinner);
     let difference = Difference {
         runs: [(&one_command, &parted.runs[0]), (&other_command, &parted.runs[1])],
         common: parted.common,

@@ -8,6 +8,7 @@ use rcsim_report::Interest;
 use crate::exit::{CommandError, Exit};
 use crate::input::arguments::{DoctorArguments, NodesArguments, TableFormat};
 use crate::input::source;
+use crate::output::progress::Spinner;
 use crate::output::terminal::Terminal;
 
 /// The most nodes that a scenario can start from their own files.
@@ -29,10 +30,11 @@ pub(crate) fn doctor(arguments: &DoctorArguments, terminal: &Terminal) -> Result
     let layout = Layout { width: terminal.screen_width(), repairs, is_short };
     // `result` would break a quoted part of a command that is wider than the terminal, and so change the command.
     let print = |text: &str| terminal.exact(&rcsim_report::escape::in_lines(text));
+    let spinner = Spinner::new("trying repairs", terminal);
     // With --repair, the answer may turn out to be an error.
     if !is_json && arguments.repair.is_none() {
         let mut results = Vec::new();
-        print_report(&clusters, layout, &mut |part| results.push(print(part)));
+        print_report(&clusters, layout, &mut |part| results.push(spinner.beside(|| print(part))));
         results.into_iter().collect::<Result<(), CommandError>>()?;
         return Ok(Exit::Done);
     }
@@ -43,6 +45,7 @@ pub(crate) fn doctor(arguments: &DoctorArguments, terminal: &Terminal) -> Result
     } else {
         report_with(&clusters, layout)
     };
+    drop(spinner);
     if arguments.repair.is_some() && number > count {
         return Err(CommandError::Message(format!(
             "there is no repair {number}: doctor has {} for this input; leave out --repair",

@@ -1,7 +1,5 @@
 //! `rcsim explain`: explains the worst thing that happened in a run, or a finding, lost writes or an event.
 
-use std::sync::atomic::Ordering;
-
 use rcsim_explain::{Explanation, ExplanationRequest, Inquiry, ObservedRun};
 use rcsim_explore::coverage::Coverage;
 use rcsim_explore::shrink::choose;
@@ -14,10 +12,12 @@ use rcsim_report::{Interest, advice, wrap};
 use rcsim_runner::{FinishedRun, Keep, Options, SearchBudget};
 use rcsim_scenario::Scenario;
 
+use crate::commands::advice as tried_advice;
 use crate::exit::{CommandError, Exit};
 use crate::input::arguments::{ExplainArguments, RunArguments, TableFormat};
 use crate::input::{programs, servers};
 use crate::interrupt;
+use crate::output::progress::Spinner;
 use crate::output::reproduction;
 use crate::output::terminal::{Ansi, Terminal};
 
@@ -39,9 +39,9 @@ pub(crate) fn explain(arguments: &ExplainArguments, terminal: &Terminal) -> Resu
     let known_weaknesses = arguments.known_weaknesses.into();
     let until_ns = arguments.until.map(|until| until.as_nanos());
     let options = Options { keep: Keep::All, known_weaknesses, until_ns, ..Options::seeded(seed) };
-    let interrupted = interrupt::flag();
-    let go_on = || !interrupted.load(Ordering::Relaxed);
-    let observed = ObservedRun::of(&scenario, &options, &servers, &go_on)?;
+    let go_on = || !interrupt::was_pressed();
+    let spinner = Spinner::new("simulating", terminal);
+    let observed = interrupt::promptly(|go_on| ObservedRun::of(&scenario, &options, &servers, go_on))?;
     let inquiry = Inquiry {
         run: FinishedRun {
             scenario: &scenario,
@@ -53,16 +53,23 @@ pub(crate) fn explain(arguments: &ExplainArguments, terminal: &Terminal) -> Resu
         budget: arguments.reruns.map_or(SearchBudget::THOROUGH, |runs| SearchBudget::of_runs(runs as u64)),
         go_on: &go_on,
     };
-    let answer = go_on().then(|| answer(arguments, inquiry, terminal)).transpose()?;
+    spinner.update("searching for the cause".to_owned());
+    let answer =
+        interrupt::promptly(|go_on| go_on().then(|| answer(arguments, inquiry, &spinner))).transpose()?;
     let Some(answer) = answer.filter(|_| go_on()) else {
+        drop(spinner);
         terminal.interrupted("the run was interrupted, so nothing can be explained");
         return Ok(Exit::Interrupted);
     };
     let run = &mut observed.summary.clone();
     if arguments.event.is_none() && arguments.reruns != Some(0) && terminal.level.is_some() {
         run.impact.causes = answer.harms().to_vec();
-        crate::commands::advice::add(run, &source, &arguments.common, &options, &servers, &go_on);
+        spinner.update(tried_advice::PROGRESS.to_owned());
+        interrupt::promptly(|go_on| {
+            tried_advice::add(run, &source, &arguments.common, &options, &servers, go_on)
+        });
     }
+    drop(spinner);
 
     match arguments.format {
         TableFormat::Json => {
@@ -72,20 +79,28 @@ pub(crate) fn explain(arguments: &ExplainArguments, terminal: &Terminal) -> Resu
             terminal.exact(&format!("{object}\n"))?;
         }
         TableFormat::Human => {
-            let again = RunArguments {
-                scenario: arguments.scenario.clone(),
-                program: arguments.program.clone(),
-                common: arguments.common.clone(),
-                until: arguments.until,
-                servers: arguments.servers.clone(),
-                known_weaknesses: arguments.known_weaknesses,
-                ..RunArguments::default()
-            };
             let text = Secrets::of(run).masked(&text(&answer, run, terminal));
-            terminal.result(&format!("{text}{}\n", reproduction::of_run(&again, seed)))?;
+            terminal.result(&format!("{text}{}\n", reproduction::of_run(&same_run(arguments), seed)))?;
         }
     }
+    if !go_on() {
+        terminal.interrupted("the explanation is complete, but the reruns for its advice are not");
+        return Ok(Exit::Interrupted);
+    }
     Ok(Exit::Done)
+}
+
+/// The options with which `rcsim run` makes the run that was explained.
+fn same_run(arguments: &ExplainArguments) -> RunArguments {
+    RunArguments {
+        scenario: arguments.scenario.clone(),
+        program: arguments.program.clone(),
+        common: arguments.common.clone(),
+        until: arguments.until,
+        servers: arguments.servers.clone(),
+        known_weaknesses: arguments.known_weaknesses,
+        ..RunArguments::default()
+    }
 }
 
 /// The answer and the advice, each followed by an empty line. Without `-v` they leave room for the command on one screen.
@@ -110,7 +125,7 @@ fn text(answer: &Explanation<'_>, run: &Summary, terminal: &Terminal) -> String 
 fn answer<'a>(
     arguments: &ExplainArguments,
     inquiry: Inquiry<'a>,
-    terminal: &Terminal,
+    spinner: &Spinner<'_>,
 ) -> Result<Explanation<'a>, CommandError> {
     let FinishedRun { scenario, options, summary: run, .. } = inquiry.run;
     let explained = |request| Ok(Explanation::of(inquiry.recorded(), request));
@@ -131,7 +146,7 @@ fn answer<'a>(
         && let Some(finding) = rcsim_runner::main_finding(inquiry.run)
     {
         if let Some(shortfall) = &finding.facts.shortfall {
-            terminal.note(&format!("{} ({})", Secrets::of(run).masked(&shortfall.clause()), finding.id));
+            spinner.note(&format!("{} ({})", Secrets::of(run).masked(&shortfall.clause()), finding.id));
         }
         return Ok(inquiry.main().expect("a finding has an explanation"));
     }
@@ -155,7 +170,7 @@ fn answer<'a>(
                 true => "its last promotion is explained",
                 false => "the question is why there was no failover",
             };
-            terminal.note(&format!(
+            spinner.note(&format!(
                 "the run has no findings and lost no writes, so {subject}; use --event to choose another event"
             ));
             explained(ExplanationRequest::Event { name: DEFAULT_EVENT, place, until_ns })

@@ -27,7 +27,7 @@ use crate::input::placeholders::Placeholders;
 use crate::input::servers::OpenBuilds;
 use crate::input::{program_inputs, programs, secrets, stored_command};
 use crate::interrupt;
-use crate::output::progress::ProgressDisplay;
+use crate::output::progress::{ProgressDisplay, Spinner};
 use crate::output::sweep_page::SweepPage;
 use crate::output::terminal::{Ansi, Terminal};
 use crate::output::{checks, reproduction, used_files};
@@ -89,7 +89,8 @@ pub(crate) fn explore(arguments: &ExploreArguments, terminal: &Terminal) -> Resu
     };
     meter.finish(&swept, jobs);
     coverage.finish(&mut swept, folder.as_ref())?;
-    let written = page.write(&description, &swept, &arguments.servers, Some(&servers), folder.as_ref());
+    let written =
+        page.write(&description, &swept, &arguments.servers, Some(&servers), folder.as_ref(), terminal);
     finish(&description, &swept, &arguments.servers, Some(&servers), folder, &output)
         .and_then(|exit| written.map(|()| exit))
 }
@@ -149,7 +150,7 @@ pub(crate) fn merge(arguments: &MergeArguments, terminal: &Terminal) -> Result<E
     let model = (is_current && description.binaries.is_empty()).then(Servers::default);
     // A merge starts no program, so its page cannot repeat the run of one.
     let for_page = if runs_programs { None } else { model.as_ref() };
-    let written = page.write(&description, &swept, &builds.servers, for_page, Some(&folder));
+    let written = page.write(&description, &swept, &builds.servers, for_page, Some(&folder), terminal);
     finish(&description, &swept, &builds.servers, model.as_ref(), Some(folder), &output)
         .and_then(|exit| written.map(|()| exit))
 }
@@ -384,8 +385,12 @@ fn print(
     // Another version may give other runs.
     let shows_cause =
         format == ExploreFormat::Human && terminal.level.is_some() && description.version == VERSION;
-    let causes =
-        if shows_cause && go_on() { human::cause_rows(description, swept, &go_on) } else { Vec::new() };
+    let causes = match shows_cause && go_on() {
+        true => Spinner::during("searching for causes", terminal, || {
+            human::cause_rows(description, swept, &go_on)
+        }),
+        false => Vec::new(),
+    };
     let about = SweepInfo { command: &command, again, width, causes: &causes };
     match format {
         ExploreFormat::Json => terminal.exact(&format!("{}\n", json::to_json(description, swept, &command))),

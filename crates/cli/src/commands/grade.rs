@@ -4,7 +4,6 @@ use std::fs;
 use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::path::{Path, PathBuf};
-use std::sync::atomic::Ordering;
 
 use rcsim_lab::exercise::{self, Answer, Grade, Grader};
 use rcsim_observe::Verdict;
@@ -15,6 +14,7 @@ use crate::exit::{CommandError, Exit};
 use crate::input::arguments::{GradeArguments, GradeFormat, ScenarioArguments};
 use crate::input::source;
 use crate::interrupt;
+use crate::output::progress::Spinner;
 use crate::output::terminal::Terminal;
 
 /// Without the byte order mark, Excel garbles names that are not ASCII.
@@ -35,21 +35,23 @@ pub(crate) fn grade(arguments: &GradeArguments, terminal: &Terminal) -> Result<E
     let grader =
         Grader::of(&exercise).map_err(|why| CommandError::Message(format!("{}: {why}", source.name)))?;
     let files = handed_in(&arguments.answers)?;
-    let interrupted = interrupt::flag();
-    let go_on = || !interrupted.load(Ordering::Relaxed);
     let mut verdict = Verdict::Passed;
     let mut panic = None;
     if arguments.format == GradeFormat::Csv {
         terminal.exact(CSV_HEADER)?;
     }
     for (path, found) in files {
-        let work =
-            || found.and_then(|()| read(&path)).map_or_else(Grade::Refused, |it| grader.grade(&it, &go_on));
-        let grade = catch_unwind(AssertUnwindSafe(work)).unwrap_or_else(|payload| {
+        let graded = |go_on: &dyn Fn() -> bool| {
+            let work = || {
+                found.and_then(|()| read(&path)).map_or_else(Grade::Refused, |it| grader.grade(&it, go_on))
+            };
+            Spinner::during("grading", terminal, || catch_unwind(AssertUnwindSafe(work)))
+        };
+        let grade = interrupt::promptly(graded).unwrap_or_else(|payload| {
             panic = Some(payload);
             Grade::Refused("a bug in rcsim has stopped its run; grade it by hand".to_owned())
         });
-        if !go_on() {
+        if interrupt::was_pressed() {
             terminal.interrupted("the remaining answers were not graded");
             return Ok(Exit::Interrupted);
         }

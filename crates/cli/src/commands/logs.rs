@@ -1,7 +1,7 @@
 //! `rcsim import logs`: which faults explain the logs of a real cluster?
 
 use std::fs::File;
-use std::io::{self, Read};
+use std::io::{self, IsTerminal, Read};
 use std::path::Path;
 
 use rcsim_logs::{IncidentExplanation, Log, LoggedIncident, Window, answer, read, report, scenario};
@@ -9,6 +9,7 @@ use rcsim_logs::{IncidentExplanation, Log, LoggedIncident, Window, answer, read,
 use crate::exit::{CommandError, Exit};
 use crate::input::arguments::{LogsArguments, LogsFormat};
 use crate::input::text;
+use crate::output::progress::Spinner;
 use crate::output::terminal::Terminal;
 use crate::output::used_files;
 
@@ -22,6 +23,9 @@ pub(crate) fn import(arguments: &LogsArguments, terminal: &Terminal) -> Result<E
         }
     }
     let window = Window { from: arguments.from, to: arguments.to };
+    // A spinner would disturb someone who pastes a log.
+    let is_pasted = io::stdin().is_terminal() && arguments.files.iter().any(|file| file == Path::new("-"));
+    let spinner = (!is_pasted).then(|| Spinner::new("reading the logs", terminal));
     let mut logs: Vec<Log> = Vec::new();
     for file in &arguments.files {
         let name = file.display().to_string();
@@ -42,6 +46,7 @@ pub(crate) fn import(arguments: &LogsArguments, terminal: &Terminal) -> Result<E
     let timeout_ms = arguments.node_timeout.and_then(|timeout| i64::try_from(timeout.as_millis()).ok());
     let explanation = IncidentExplanation::of(&incident, timeout_ms);
     let (scenario, mut assumed) = scenario(&incident, &explanation);
+    drop(spinner);
     // These are assumptions of the scenario, not of the answer.
     if out.is_none() {
         assumed.clear();

@@ -6,7 +6,6 @@ mod files;
 mod report;
 
 use std::cell::Cell;
-use std::sync::atomic::Ordering;
 
 use rcsim_lab::Recording;
 use rcsim_observe::{BinaryReport, Summary, Verdict};
@@ -22,7 +21,7 @@ use crate::input::arguments::{RunArguments, RunFormat};
 use crate::input::source::ScenarioSource;
 use crate::input::{programs, servers, source};
 use crate::interrupt;
-use crate::output::progress::RunProgress;
+use crate::output::progress::{RunProgress, Spinner};
 use crate::output::terminal::Terminal;
 use crate::stopwatch::Stopwatch;
 use files::OutputFiles;
@@ -31,16 +30,20 @@ use files::OutputFiles;
 pub(crate) fn run(arguments: &RunArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
     let setup = RunSetup::resolve(arguments, terminal)?;
     let mut files = OutputFiles::open(&setup)?;
-    let interrupted = interrupt::flag();
-    let go_on = || !interrupted.load(Ordering::Relaxed);
+    let go_on = || !interrupt::was_pressed();
 
-    let mut result = setup.execute(&mut files, &go_on)?;
-    setup.check_determinism(&mut result.summary, &go_on)?;
+    let mut result = setup.execute(&mut files)?;
+    let is_cut_short = !go_on() && result.summary.is_aborted;
+    interrupt::promptly(|go_on| setup.check_determinism(&mut result.summary, go_on))?;
     // If the files of the user's program cannot be saved, the report is still printed before that error.
     let saved = files.kept.take().map_or(Ok(()), |kept| kept.save(&mut result.summary, terminal));
-    let is_cut_short = !go_on();
-    setup.test_assumptions(&mut result.summary, &go_on);
-    setup.add_causes_and_advice(&mut result.summary, &go_on);
+    interrupt::promptly(|go_on| setup.test_assumptions(&mut result.summary, go_on));
+    if go_on() {
+        interrupt::promptly(|go_on| setup.add_causes_and_advice(&mut result.summary, go_on));
+    } else {
+        // A rerun that was left out might have changed the verdict, so the run has not passed.
+        result.summary.verdict = result.summary.verdict.max(Verdict::Unknown);
+    }
 
     let verdict = result.summary.verdict;
     let sim_ns = result.summary.sim_ns;
@@ -53,9 +56,8 @@ pub(crate) fn run(arguments: &RunArguments, terminal: &Terminal) -> Result<Exit,
         return Ok(Exit::Interrupted);
     }
     if !go_on() {
-        terminal.interrupted(
-            "the run and its report are complete, but its reruns for assumptions, causes and advice are not",
-        );
+        terminal
+            .interrupted("the run is complete, but the reruns that test its verdict and explain it are not");
         return Ok(Exit::Interrupted);
     }
     Ok(Exit::Judged(verdict))
@@ -127,7 +129,7 @@ impl<'a> RunSetup<'a> {
     }
 
     /// Runs the scenario once, while it shows the progress and streams the traces.
-    fn execute(&self, files: &mut OutputFiles, go_on: &dyn Fn() -> bool) -> Result<RunResult, CommandError> {
+    fn execute(&self, files: &mut OutputFiles) -> Result<RunResult, CommandError> {
         let RunSetup { arguments, terminal, scenario, options, .. } = self;
         let watch = Stopwatch::start();
         let has_failed = Cell::new(false);
@@ -137,15 +139,17 @@ impl<'a> RunSetup<'a> {
         for (destination, format) in files.streamed.drain(..) {
             observers.add_trace(destination, format, scenario, options.seed)?;
         }
-        // The run also ends when a trace can no longer be written.
-        let may_go_on = || go_on() && !has_failed.get();
-        let ran = rcsim_runner::run_with_repairs(
-            scenario,
-            options,
-            &self.watched_servers,
-            &may_go_on,
-            &mut observers,
-        );
+        let ran = interrupt::promptly(|go_on| {
+            // The run also ends when a trace can no longer be written.
+            let may_go_on = || go_on() && !has_failed.get();
+            rcsim_runner::run_with_repairs(
+                scenario,
+                options,
+                &self.watched_servers,
+                &may_go_on,
+                &mut observers,
+            )
+        });
         observers.end_progress();
         files.note_end(&ran, terminal)?;
         let (mut summary, binaries) = ran?;
@@ -164,8 +168,9 @@ impl<'a> RunSetup<'a> {
             // The second run keeps different records, because that must make no difference.
             let keep = if self.options.keep == Keep::All { Keep::Story } else { Keep::All };
             let options = Options { keep, ..self.options };
-            let (again, _) =
-                rcsim_runner::run_with_servers(&self.scenario, &options, &self.servers, go_on, &mut ())?;
+            let (again, _) = Spinner::during("repeating the run", self.terminal, || {
+                rcsim_runner::run_with_servers(&self.scenario, &options, &self.servers, go_on, &mut ())
+            })?;
             if go_on() {
                 compare(summary, &again, self.terminal);
             }
@@ -176,6 +181,7 @@ impl<'a> RunSetup<'a> {
     /// Repeats a passing run with other values for what the scenario does not give. The verdict depends on that, so no option
     /// of the report leaves it out.
     fn test_assumptions(&self, summary: &mut Summary, go_on: &dyn Fn() -> bool) {
+        let _spinner = Spinner::new("testing the assumptions", self.terminal);
         rcsim_runner::test_assumptions(summary, &self.scenario, &self.options, &self.servers, go_on);
     }
 
@@ -185,6 +191,7 @@ impl<'a> RunSetup<'a> {
             && self.terminal.level.is_some()
             && !report::is_about_program_only(self, summary);
         if is_shown {
+            let _spinner = Spinner::new("searching for the cause", self.terminal);
             let run = FinishedRun {
                 scenario: &self.scenario,
                 options: &self.options,
@@ -195,6 +202,7 @@ impl<'a> RunSetup<'a> {
         }
         // `--swarm` would replace the advised settings with its own.
         if is_shown && !self.arguments.swarm {
+            let _spinner = Spinner::new(advice::PROGRESS, self.terminal);
             advice::add(summary, &self.source, &self.arguments.common, &self.options, &self.servers, go_on);
         }
     }
@@ -245,7 +253,7 @@ fn keep(arguments: &RunArguments, level: Option<Interest>) -> Keep {
     }
 }
 
-/// Whether the output says which keys were linearizable. That search takes a third of a long run.
+/// Whether the output says which keys were linearizable. That check adds much to the time of a long run.
 fn shows_history(arguments: &RunArguments, level: Option<Interest>) -> bool {
     arguments.format != RunFormat::Human || arguments.html.is_some() || level > Some(Interest::Story)
 }

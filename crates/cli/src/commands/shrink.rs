@@ -152,9 +152,9 @@ pub(crate) fn pin(arguments: &PinArguments, terminal: &Terminal) -> Result<Exit,
     let scenario = rcsim_runner::plan(&Scenario { seed: Some(seed), ..scenario }, seed);
     // Never overwrite an existing regression test.
     let out = Destination::open(&arguments.folder.join(format!("{}.json", arguments.name)), OutputKind::New)?;
-    let interrupted = interrupt::flag();
     let run = |scenario: &Scenario| {
-        run_once(scenario, KnownWeaknesses::Allow, &servers, &|| !interrupted.load(Ordering::Relaxed))
+        let _spinner = Spinner::new("simulating", terminal);
+        interrupt::promptly(|go_on| run_once(scenario, KnownWeaknesses::Allow, &servers, go_on))
     };
     let too_soon = || {
         terminal.interrupted("nothing was written");

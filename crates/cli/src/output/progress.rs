@@ -10,10 +10,14 @@ use rcsim_explore::{Progress, Swept};
 use rcsim_protocol::phrases::{counted, counted_with_commas};
 use rcsim_scenario::Span;
 
+use crate::background::in_background;
 use crate::output::terminal::Terminal;
 use crate::stopwatch::Stopwatch;
 
 const TIMES_A_SECOND: u8 = 10;
+const TICK: Duration = Duration::from_millis(1000 / TIMES_A_SECOND as u64);
+/// Work that ends within this time needs no spinner.
+const SPINNER_DELAY: Duration = Duration::from_millis(500);
 /// The interval between lines without a terminal.
 const PLAIN_EVERY: Duration = Duration::from_secs(10);
 
@@ -32,8 +36,11 @@ impl<'a> ProgressDisplay<'a> {
         let bar = is_watched(terminal).then(|| {
             let target = ProgressDrawTarget::stderr_with_hz(TIMES_A_SECOND);
             let bar = ProgressBar::with_draw_target(Some(seeds), target);
-            let look = ProgressStyle::with_template("{wide_bar} {pos}/{len} {msg} {eta} left");
-            look.map_or(bar.clone(), |look| bar.clone().with_style(look))
+            let look = ProgressStyle::with_template("{spinner} {wide_bar} {pos}/{len} {msg} {eta} left");
+            let bar = look.map_or(bar.clone(), |look| bar.clone().with_style(look));
+            // The spinner moves even while a long run keeps the counts from changing.
+            bar.enable_steady_tick(TICK);
+            bar
         });
         ProgressDisplay { terminal, bar, told: Duration::ZERO }
     }
@@ -63,7 +70,7 @@ impl<'a> ProgressDisplay<'a> {
 
     /// Prints a note without disturbing the display.
     pub(crate) fn note(&self, text: &str) {
-        note_beside(self.bar.as_ref(), self.terminal, text);
+        beside(self.bar.as_ref(), || self.terminal.note(text));
     }
 
     /// Removes the display and prints the speed.
@@ -87,15 +94,20 @@ impl<'a> Spinner<'a> {
     /// Starts the display; `what` describes the work.
     pub(crate) fn new(what: &str, terminal: &'a Terminal) -> Spinner<'a> {
         let bar = is_watched(terminal).then(|| {
-            let target = ProgressDrawTarget::stderr_with_hz(TIMES_A_SECOND);
-            let bar = ProgressBar::with_draw_target(None, target);
+            let bar = ProgressBar::hidden();
             let look = ProgressStyle::with_template("{spinner} {msg}, {elapsed}");
             let bar = look.map_or(bar.clone(), |look| bar.clone().with_style(look));
             bar.set_message(what.to_owned());
-            bar.enable_steady_tick(Duration::from_secs(1) / TIMES_A_SECOND.into());
+            show_after_delay(&bar);
             bar
         });
         Spinner { terminal, bar, since_line: Mutex::new(Stopwatch::start()) }
+    }
+
+    /// Shows the display while this work lasts.
+    pub(crate) fn during<T>(what: &str, terminal: &Terminal, work: impl FnOnce() -> T) -> T {
+        let _spinner = Spinner::new(what, terminal);
+        work()
     }
 
     /// Shows how far the work is; without a display, as a new line from time to time.
@@ -117,7 +129,12 @@ impl<'a> Spinner<'a> {
 
     /// Prints a note without disturbing the display.
     pub(crate) fn note(&self, text: &str) {
-        note_beside(self.bar.as_ref(), self.terminal, text);
+        self.beside(|| self.terminal.note(text));
+    }
+
+    /// Calls a function that prints whole lines, without disturbing the display.
+    pub(crate) fn beside<T>(&self, print: impl FnOnce() -> T) -> T {
+        beside(self.bar.as_ref(), print)
     }
 }
 
@@ -131,11 +148,10 @@ impl Drop for Spinner<'_> {
 
 /// Shows the virtual time of a run that takes long.
 pub(crate) struct RunProgress<'a> {
-    terminal: &'a Terminal,
     until_s: u64,
     watch: Stopwatch,
     silence: Duration,
-    spinner: Option<Spinner<'a>>,
+    spinner: Spinner<'a>,
 }
 
 impl<'a> RunProgress<'a> {
@@ -143,34 +159,44 @@ impl<'a> RunProgress<'a> {
     pub(crate) const EVERY_NS: u64 = 1_000_000_000;
 
     pub(crate) fn new(until: Span, terminal: &'a Terminal) -> RunProgress<'a> {
-        let silence = if is_watched(terminal) { Duration::from_secs(1) } else { 2 * PLAIN_EVERY };
         RunProgress {
-            terminal,
             until_s: until.as_millis() / 1000,
             watch: Stopwatch::start(),
-            silence,
-            spinner: None,
+            silence: if is_watched(terminal) { SPINNER_DELAY } else { 3 * PLAIN_EVERY },
+            spinner: Spinner::new("simulating", terminal),
         }
     }
 
     pub(crate) fn show(&mut self, now_ns: u64) {
-        if self.watch.millis() < self.silence.as_millis() as f64 {
+        if self.watch.elapsed() < self.silence {
             return;
         }
         let now_s = Duration::from_nanos(now_ns).as_secs();
         let until_s = self.until_s;
-        let text = match now_s <= until_s {
+        // The text of the last second stays during the final checks and the trials of repairs.
+        self.spinner.update_or_log(match now_s + 1 < until_s {
             true => format!("simulated {now_s} of {until_s} s"),
-            false => format!("simulated {now_s} s; the run goes on until it is judged"),
-        };
-        self.spinner.get_or_insert_with(|| Spinner::new(&text, self.terminal)).update_or_log(text);
+            false => format!("simulated {now_s} s; judging the run"),
+        });
     }
 }
 
-fn note_beside(bar: Option<&ProgressBar>, terminal: &Terminal, text: &str) {
+/// Makes a hidden spinner visible if its work lasts. One that has finished by then draws nothing.
+fn show_after_delay(bar: &ProgressBar) {
+    let bar = bar.downgrade();
+    in_background(move || {
+        std::thread::sleep(SPINNER_DELAY);
+        if let Some(bar) = bar.upgrade() {
+            bar.set_draw_target(ProgressDrawTarget::stderr_with_hz(TIMES_A_SECOND));
+            bar.enable_steady_tick(TICK);
+        }
+    });
+}
+
+fn beside<T>(bar: Option<&ProgressBar>, print: impl FnOnce() -> T) -> T {
     match bar {
-        Some(bar) => bar.suspend(|| terminal.note(text)),
-        None => terminal.note(text),
+        Some(bar) => bar.suspend(print),
+        None => print(),
     }
 }
 

@@ -8,8 +8,11 @@ use rcsim_runner::Servers;
 
 use crate::exit::CommandError;
 use crate::input::arguments::ServerArguments;
+use crate::interrupt;
 use crate::output::destination::{Destination, OutputKind};
+use crate::output::progress::Spinner;
 use crate::output::reproduction;
+use crate::output::terminal::Terminal;
 
 /// The file for the page of a sweep, if one is wanted.
 pub(crate) struct SweepPage(Option<Destination>);
@@ -32,6 +35,7 @@ impl SweepPage {
         servers: &ServerArguments,
         opened: Option<&Servers>,
         folder: Option<&Folder>,
+        terminal: &Terminal,
     ) -> Result<(), CommandError> {
         let Some(destination) = self.0 else { return Ok(()) };
         let folder = folder.map(Folder::path);
@@ -45,6 +49,8 @@ impl SweepPage {
         let about = SweepInfo { command: &command, again, width: usize::MAX, causes: &[] };
         // After Ctrl-C nobody wants to wait for more runs.
         let opened = if swept.stop != SweepStop::Interrupted { opened } else { None };
-        destination.write(&rcsim_explore::page(description, swept, &about, opened))
+        let _spinner = Spinner::new("writing the page", terminal);
+        destination
+            .write(&rcsim_explore::page(description, swept, &about, opened, &|| !interrupt::was_pressed()))
     }
 }

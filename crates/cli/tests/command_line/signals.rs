@@ -1,13 +1,15 @@
-//! SIGTERM and SIGHUP do what Ctrl-C does, and leave neither processes nor unfinished files.
+//! Ctrl-C ends any work. SIGTERM and SIGHUP do the same, and leave neither processes nor unfinished files.
 
 use std::fs;
+use std::io::{BufRead, BufReader, Read};
 use std::process::Child;
 use std::time::Duration;
 
 use rustix::process::{Pid, Signal, kill_process};
 
-use crate::binary::{CommandOutput, bash, bash_command, folder_with_scenario};
+use crate::binary::{CommandOutput, bash, bash_command, folder_with_scenario, path, scratch};
 use crate::running::wait_until_simulating;
+use crate::widths::start_at_terminal;
 
 fn send(child: &Child, signal: Signal) {
     kill_process(Pid::from_child(child), signal).expect("it is a child");
@@ -76,6 +78,43 @@ fn any_number_of_seeds_runs_until_it_is_stopped() {
         let child = bash_command(&folder_with_scenario("endless-seeds"), &script).spawn().expect("it starts");
         wait_until_simulating(child.id());
         interrupt(child, Signal::INT);
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_rerun_shows_its_progress_and_has_not_passed_if_it_is_interrupted() {
+    let file = scratch("repeated.json");
+    fs::write(&file, r#"{ "name": "idle", "until": "60h" }"#).expect("a scratch file");
+    let (mut child, terminal) = start_at_terminal(&["run", path(&file), "--twice"], 100);
+    let mut terminal = BufReader::new(terminal);
+    let is_repeating = |line: Vec<u8>| String::from_utf8_lossy(&line).contains("repeating the run");
+    assert!(terminal.by_ref().split(b'\r').map_while(Result::ok).any(is_repeating));
+    send(&child, Signal::INT);
+
+    let mut bytes = Vec::new();
+    // At the end of the program Linux reports an error.
+    drop(terminal.read_to_end(&mut bytes));
+    let rest = anstream::adapter::strip_str(&String::from_utf8_lossy(&bytes)).to_string();
+    assert!(rest.contains("verdict: unknown"), "{rest}");
+    assert_eq!(child.wait().expect("it ends").code(), Some(130));
+}
+
+#[test]
+#[ignore = "slow"]
+fn one_ctrl_c_ends_a_run_that_is_stuck_in_one_event() {
+    // Each copy of the string counts as one step of the script, so this takes hours.
+    let script = "local text = string.rep('x', 5e7) while true do text = text:upper() end";
+    let command = serde_json::json!({ "node": "n1", "argv": ["EVAL", script, "0"] });
+    let scenario = serde_json::json!({ "name": "stuck", "timeline": [{ "at": "0s", "command": command }] });
+    let folder = folder_with_scenario("stuck");
+    fs::write(folder.join("stuck.json"), scenario.to_string()).expect("a scratch file");
+    for command in ["run", "explain"] {
+        // The limit on processor time ends a command that ignores the signal.
+        let script = format!("ulimit -t 20; exec rcsim {command} stuck.json");
+        let child = bash_command(&folder, &script).spawn().expect("it starts");
+        wait_until_simulating(child.id());
+        assert!(!interrupt(child, Signal::INT).stdout.contains("passed"));
     }
 }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::Read;
-use std::process::Stdio;
+use std::process::{Child, Stdio};
 
 use anstream::adapter::strip_str;
 use rustix::pty::{OpenptFlags, grantpt, openpt, ptsname, unlockpt};
@@ -15,15 +15,15 @@ const SPLIT: &str = r#"{ "name": "a master is cut off, and takes writes", "until
     "cluster": { "settings": { "cluster-node-timeout": "1s" } }, "clients": [{ "name": "app", "near": "n1", "rate": "20/s" }],
     "timeline": [{ "at": "1s", "partition": [["n1"], ["*"]], "for": "4s" }, { "at": "6s", "cli": "-h n2 CLUSTER NODES" }] }"#;
 
-/// All that a command prints at a terminal with this many columns.
-fn shown(arguments: &[&str], columns: u16) -> String {
+/// Starts a command at a terminal with this many columns. The file has all that it prints.
+pub(crate) fn start_at_terminal(arguments: &[&str], columns: u16) -> (Child, File) {
     let terminal = openpt(OpenptFlags::RDWR | OpenptFlags::NOCTTY).expect("a pseudo-terminal");
     grantpt(&terminal).and_then(|()| unlockpt(&terminal)).expect("it is ours");
     let size = Winsize { ws_row: 24, ws_col: columns, ws_xpixel: 0, ws_ypixel: 0 };
     tcsetwinsize(&terminal, size).expect("any size is allowed");
     let name = ptsname(&terminal, Vec::new()).expect("it has a name").into_string().expect("a path");
     let program_end = || File::options().write(true).open(&name).expect("the other end");
-    let mut child = command(arguments)
+    let child = command(arguments)
         .env_remove("COLUMNS")
         .env("TERM", "xterm")
         .stdin(Stdio::null())
@@ -31,11 +31,19 @@ fn shown(arguments: &[&str], columns: u16) -> String {
         .stderr(program_end())
         .spawn()
         .expect("the command was built");
+    (child, File::from(terminal))
+}
+
+/// All that stays on a terminal with this many columns after a command.
+fn shown(arguments: &[&str], columns: u16) -> String {
+    let (mut child, mut terminal) = start_at_terminal(arguments, columns);
     let mut bytes = Vec::new();
     // At the end of the program Linux reports an error.
-    drop(File::from(terminal).read_to_end(&mut bytes));
+    drop(terminal.read_to_end(&mut bytes));
     child.wait().expect("it ends");
-    strip_str(&String::from_utf8_lossy(&bytes)).to_string().replace("\r\n", "\n").replace('\r', "\n")
+    let text = strip_str(&String::from_utf8_lossy(&bytes)).to_string();
+    // A spinner appears only if the work is slow, and is overwritten after a carriage return.
+    text.lines().flat_map(|line| [line.rsplit('\r').next().unwrap_or(line), "\n"]).collect()
 }
 
 /// The words without punctuation, which depends on the layout, and without figures, which may be wall times.

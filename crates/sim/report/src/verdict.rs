@@ -264,7 +264,7 @@ fn reasons(run: &Summary, idle: &[idle_faults::IdleFault]) -> Vec<String> {
         Verdict::Nondeterministic => {
             reasons.push("two runs with the same scenario and seed differed".to_owned())
         }
-        Verdict::Unknown if !has_undecided_expectation(run) => {
+        Verdict::Unknown if run.is_aborted && !has_undecided_expectation(run) => {
             reasons.push("the run ended early: it reached its event limit, or was interrupted".to_owned())
         }
         Verdict::Unknown => {

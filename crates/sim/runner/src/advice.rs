@@ -145,7 +145,8 @@ impl Reruns<'_> {
             Scenario { budget: Some(rcsim_scenario::Budget { events: limit }), ..scenario.clone() };
         let (run, _) = run_with_servers(&scenario, &options, self.servers, self.go_on, &mut ()).ok()?;
         self.events.set(self.events.get() + run.events);
-        Some(run)
+        // A run that was interrupted before the harm would seem to have prevented it.
+        (self.go_on)().then_some(run)
     }
 
     /// Adds the costs with another seed to all changes that help the run, or to none. `plans` has the unchanged one, and then

@@ -305,6 +305,11 @@ impl JudgedRun {
         self.expectations.iter_mut().for_each(|expectations| expectations.note_abort(cause));
     }
 
+    /// Drops the operations of the clients, from a run that is about to be finished and discarded.
+    pub(crate) fn forget_operations(&mut self) {
+        self.operations = OperationLog::default();
+    }
+
     /// Notes that more time would not let the cluster recover. Unlike after an abort, the expectations still count.
     pub(crate) fn give_up_recovery(&mut self) {
         self.judge.note_abort("a replica never caught up, and rcsim gave up");

@@ -29,8 +29,8 @@ const LONGEST_DISTURBANCE_NS: u64 = 60 * SECOND_NS;
 /// How long a rerun waits for each step of a rollout, beyond the scenario's `until`.
 const LONGEST_ROLLOUT_STEP_NS: u64 = 300 * SECOND_NS;
 
-/// Number of events between two calls of `go_on`.
-pub(crate) const ASK_EVERY: u64 = 4096;
+/// Number of events between two calls of `go_on`. With much data or many nodes, an event can take milliseconds.
+pub(crate) const ASK_EVERY: u64 = 32;
 
 /// Looks at the world between two events, and returns whether the run may continue.
 type Watch<'a> = &'a mut dyn FnMut(&dyn WorldView) -> bool;
@@ -49,7 +49,10 @@ pub fn run_observed(
     go_on: &dyn Fn() -> bool,
     observer: &mut dyn Observer,
 ) -> Summary {
-    with_model(|servers| run_with_servers(scenario, options, servers, go_on, observer)).0
+    with_model(|servers| {
+        let (mut run, is_complete) = execute(scenario, options, servers, go_on, observer)?;
+        Ok(finish(&mut run, is_complete)?.0)
+    })
 }
 
 /// Like [`run`], but `watch` sees the world at the start and after every event. If it returns `false`, the run ends there,
@@ -76,7 +79,8 @@ pub fn run_watched(
     })
 }
 
-/// Like [`run_observed`], but nodes run the binaries that `servers` selects.
+/// Like [`run_observed`], but nodes run the binaries that `servers` selects. If `go_on` stops the run, its summary
+/// lacks the operations of the clients, and is only fit to be discarded.
 ///
 /// # Errors
 /// The scenario needs the model, or a binary cannot be simulated.
@@ -88,6 +92,7 @@ pub fn run_with_servers(
     observer: &mut dyn Observer,
 ) -> Result<(Summary, BinaryReport), ServerError> {
     let (mut run, is_complete) = execute(scenario, options, servers, go_on, observer)?;
+    shorten_final_checks(&mut run, is_complete, go_on);
     finish(&mut run, is_complete)
 }
 
@@ -127,11 +132,12 @@ pub fn run_with_transcript(
     observer: &mut dyn Observer,
 ) -> Result<((Summary, BinaryReport), Transcript), ServerError> {
     let (mut run, is_complete) = execute(scenario, options, servers, go_on, observer)?;
+    shorten_final_checks(&mut run, is_complete, go_on);
     Ok((finish(&mut run, is_complete)?, run.world().binaries().transcript().clone()))
 }
 
-/// Like [`run_with_servers`]. If the cluster is broken at the end, the summary also has the repairs that worked on forks
-/// of the run. That can take several times as long, so it is not for sweeps.
+/// Like [`run_observed`], with these servers. If the cluster is broken at the end, the summary also has the repairs that
+/// worked on forks of the run. That can take several times as long, so it is not for sweeps.
 ///
 /// # Errors
 /// The scenario needs the model, or a binary cannot be simulated.
@@ -181,6 +187,7 @@ pub(crate) fn run_to_end_of_rollouts(
     let is_complete = driver.complete(options.until_ns);
     check_servers(driver.run.world())?;
     driver.run.abandon_commands(&mut ());
+    shorten_final_checks(&mut driver.run, is_complete, go_on);
     Ok((finish(&mut driver.run, is_complete)?.0, driver.period_ns))
 }
 
@@ -194,8 +201,9 @@ pub(crate) fn run_to_end(
 ) -> Summary {
     let mut observer = ();
     let mut driver = Driver::new(run, budget, servers, go_on, &mut observer);
-    driver.complete(until_ns);
+    let is_complete = driver.complete(until_ns);
     driver.run.abandon_commands(&mut ());
+    shorten_final_checks(&mut driver.run, is_complete, go_on);
     driver.run.finish()
 }
 
@@ -224,6 +232,14 @@ fn execute(
     check_servers(run.world())?;
     run.abandon_commands(observer);
     Ok((run, is_complete))
+}
+
+/// The final checks of a long run spend seconds on its operations. After Ctrl-C, nobody should wait for a result that is
+/// going to be discarded.
+fn shorten_final_checks(run: &mut JudgedRun, is_complete: bool, go_on: &dyn Fn() -> bool) {
+    if !is_complete && !go_on() {
+        run.forget_operations();
+    }
 }
 
 fn finish(run: &mut JudgedRun, is_complete: bool) -> Result<(Summary, BinaryReport), ServerError> {

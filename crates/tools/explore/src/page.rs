@@ -32,12 +32,14 @@ struct Figure<'a> {
     of_run: fn(Damage) -> Option<u64>,
 }
 
-/// The page. A sweep stores figures but no causes, so with `servers` the worst run for each figure is made again.
+/// The page. A sweep stores figures but no causes, so with `servers` the worst run for each figure is made again,
+/// as long as `go_on` returns true.
 pub fn page(
     description: &SweepDefinition,
     swept: &Swept,
     about: &SweepInfo<'_>,
     servers: Option<&Servers>,
+    go_on: &dyn Fn() -> bool,
 ) -> String {
     let report = SweepReport { description, swept, about, paint: &Plain };
     let (style, verdict) = report.verdict_line();
@@ -51,7 +53,7 @@ pub fn page(
             answer(&crate::answer::rows(&swept.tally))
         ),
         findings(&report),
-        figures(&report, servers),
+        figures(&report, servers, go_on),
         judged(&report),
         format!("<p>To repeat or resume the sweep: {}</p>\n", code(&about.again)),
     ];
@@ -67,7 +69,7 @@ fn answer(rows: &[AnswerRow]) -> String {
     format!("<dl>\n{}</dl>\n", rows.iter().map(row).collect::<String>())
 }
 
-fn figures(report: &SweepReport<'_>, servers: Option<&Servers>) -> String {
+fn figures(report: &SweepReport<'_>, servers: Option<&Servers>, go_on: &dyn Fn() -> bool) -> String {
     let damage = &report.swept.tally.damage;
     let figures = [
         Figure {
@@ -101,7 +103,7 @@ fn figures(report: &SweepReport<'_>, servers: Option<&Servers>) -> String {
     });
     let section = |figure: &Figure<'_>| {
         let plot = histogram(figure.spread, figure.unit);
-        let worst = worst_run(figure, report, servers);
+        let worst = worst_run(figure, report, servers, go_on);
         format!("<section>\n<h2>{}</h2>\n{plot}{}</section>\n", figure.title, worst.unwrap_or_default())
     };
     format!(
@@ -111,9 +113,14 @@ fn figures(report: &SweepReport<'_>, servers: Option<&Servers>) -> String {
 }
 
 /// The run with the greatest value: its causes, and its command.
-fn worst_run(figure: &Figure<'_>, report: &SweepReport<'_>, servers: Option<&Servers>) -> Option<String> {
+fn worst_run(
+    figure: &Figure<'_>,
+    report: &SweepReport<'_>,
+    servers: Option<&Servers>,
+    go_on: &dyn Fn() -> bool,
+) -> Option<String> {
     let (value, seed) = figure.spread.worst().filter(|(value, _)| *value > 0)?;
-    let told = servers.and_then(|servers| repeated(figure, value, seed, report.description, servers));
+    let told = servers.and_then(|servers| repeated(figure, value, seed, report.description, servers, go_on));
     let told = told.unwrap_or_else(|| match figure.unit {
         Unit::Millis => rounded(value.saturating_mul(1_000_000)),
         Unit::Count => with_commas(value),
@@ -130,12 +137,13 @@ fn repeated(
     seed: u64,
     description: &SweepDefinition,
     servers: &Servers,
+    go_on: &dyn Fn() -> bool,
 ) -> Option<String> {
     let sweep = description.sweep().ok()?;
     let scenario = sweep.resolved(seed, servers).ok()?;
     let options = sweep.options(seed);
     let mut rows = Vec::new();
-    let outcome = outcome_and_summary(&scenario, &options, servers, &|| true, &mut |run| {
+    let outcome = outcome_and_summary(&scenario, &options, servers, go_on, &mut |run| {
         let run = &run.summary;
         rows = rcsim_report::answer::rows(run, true);
     });
@@ -218,7 +226,7 @@ mod tests {
         let command = |seed| format!("rcsim run <x> --seed {seed}");
         let about =
             SweepInfo { command: &command, again: "<again>".to_owned(), width: usize::MAX, causes: &[] };
-        let html = page(&description, &swept, &about, Some(&Servers::default()));
+        let html = page(&description, &swept, &about, Some(&Servers::default()), &|| true);
         for told in [
             "<h2 class=\"bad\">verdict: violated",
             "Time down in a run</h2>\n<p>Not measured.</p>",

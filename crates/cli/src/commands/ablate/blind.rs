@@ -13,6 +13,7 @@ use serde_json::json;
 use super::{names, trial};
 use crate::exit::{CommandError, Exit};
 use crate::input::arguments::{AblateArguments, AblateFormat};
+use crate::output::progress::Spinner;
 use crate::output::terminal::Terminal;
 use crate::{library, stopwatch};
 
@@ -38,12 +39,14 @@ pub(super) fn measure(
     };
     let mut times = Vec::new();
     let mut printed = Ok(());
+    let spinner = Spinner::new("searching", terminal);
     search.run_all(&subjects, control, &mut |result| {
         times.extend(result.found.is_some().then_some(result.time));
         if printed.is_ok() {
-            printed = print(&result, arguments.format, terminal);
+            printed = spinner.beside(|| print(&result, arguments.format, terminal));
         }
     });
+    drop(spinner);
     printed?;
     if control.interrupted.load(Ordering::Relaxed) {
         terminal.interrupted("the searches above are complete, the others are missing");

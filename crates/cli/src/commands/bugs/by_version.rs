@@ -12,6 +12,7 @@ use serde_json::{Value, json};
 
 use super::seen;
 use crate::exit::{CommandError, Exit};
+use crate::output::progress::Spinner;
 use crate::output::terminal::Terminal;
 use crate::{interrupt, library};
 
@@ -23,7 +24,7 @@ type ShownBugs = BTreeMap<&'static str, Vec<bool>>;
 /// Prints a table of all known weaknesses, with a column for each version.
 pub(super) fn table_of_versions(is_json: bool, terminal: &Terminal) -> Result<Exit, CommandError> {
     let sets: Vec<Vec<(&str, &str)>> = versions().map(|name| vec![(VERSION_PATH, name)]).collect();
-    let Some(shown) = run(&sets)? else { return interrupted(terminal) };
+    let Some(shown) = run(&sets, terminal)? else { return interrupted(terminal) };
     if is_json {
         let all = rcsim_runner::bugs().map(|bug| object(bug, &shown)).collect();
         terminal.exact(&format!("{:#}\n", Value::Array(all)))?;
@@ -52,7 +53,7 @@ pub(super) fn left_with(
     {
         sets.push(vec![(VERSION_PATH, version.name())]);
     }
-    let Some(shown) = run(&sets)? else { return interrupted(terminal) };
+    let Some(shown) = run(&sets, terminal)? else { return interrupted(terminal) };
     let left = weaknesses().filter(|bug| shown.get(bug.id).is_some_and(|shown| is_left(bug, version, shown)));
     let not_run: Vec<&str> = weaknesses().map(|bug| bug.id).filter(|id| !shown.contains_key(id)).collect();
     if is_json {
@@ -171,7 +172,7 @@ fn mark(presence: Presence, is_shown: bool) -> &'static str {
 }
 
 /// Runs the scenario of each weakness with each set of values; `None` after Ctrl-C.
-fn run(sets: &[Vec<(&str, &str)>]) -> Result<Option<ShownBugs>, CommandError> {
+fn run(sets: &[Vec<(&str, &str)>], terminal: &Terminal) -> Result<Option<ShownBugs>, CommandError> {
     let vocabulary = rcsim_runner::vocabulary();
     let mut cases = Vec::new();
     for bug in rcsim_runner::bugs() {
@@ -182,6 +183,7 @@ fn run(sets: &[Vec<(&str, &str)>]) -> Result<Option<ShownBugs>, CommandError> {
             cases.push(BugCase { bug, scenario });
         }
     }
+    let _spinner = Spinner::new("running the scenarios of the bugs", terminal);
     let mut shown = ShownBugs::new();
     for (case, shows) in cases.iter().zip(shown_bugs(&cases, cores(), interrupt::flag())) {
         let Some(shows) = shows else { return Ok(None) };

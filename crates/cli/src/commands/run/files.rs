@@ -15,6 +15,7 @@ use crate::exit::CommandError;
 use crate::output::destination::{Destination, OutputKind};
 use crate::output::kept_files::KeptFiles;
 use crate::output::log_folder::LogFolder;
+use crate::output::progress::Spinner;
 use crate::output::reproduction;
 use crate::output::terminal::Terminal;
 
@@ -107,6 +108,7 @@ impl OutputFiles {
             write_history(history, setup, summary)?;
         }
         if let (Some(page), Some(recording)) = (self.page, recording) {
+            let _spinner = Spinner::new("writing the page", setup.terminal);
             write_page(page, recording, setup, result)?;
         }
         Ok(())

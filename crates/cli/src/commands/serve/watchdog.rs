@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use rcsim_observe::Verdict;
 
+use crate::background::in_background;
 use crate::exit::Exit;
 use crate::interrupt;
 use crate::output::terminal::Terminal;
@@ -95,9 +96,4 @@ fn has_input_hung_up() -> bool {
 #[cfg(not(unix))]
 fn has_input_hung_up() -> bool {
     false
-}
-
-#[expect(clippy::disallowed_methods, reason = "it only ends the process; no run depends on it")]
-fn in_background(work: impl FnOnce() + Send + 'static) {
-    drop(std::thread::spawn(work));
 }

@@ -1,7 +1,6 @@
 //! The random faults of a program whose scenario has none. A first run without any tells how long the program takes.
 
 use std::collections::BTreeSet;
-use std::sync::atomic::Ordering;
 
 use rcsim_app_test::node_timeout_ms;
 use rcsim_observe::{Event, NodeStatus, Summary};
@@ -14,6 +13,7 @@ use crate::exit::CommandError;
 use crate::input::servers;
 use crate::input::source::ScenarioSource;
 use crate::interrupt;
+use crate::output::progress::Spinner;
 use crate::output::terminal::Terminal;
 
 /// The faults last this much longer than it takes to notice them, so that no master comes back empty before a failover.
@@ -100,10 +100,11 @@ fn measure(
         )));
     }
     let options = Options { keep: Keep::Story, ..Options::seeded(1) };
-    let interrupted = interrupt::flag();
-    let go_on = || !interrupted.load(Ordering::Relaxed);
     let servers = servers::for_scenario(servers, &calm)?;
-    let (run, _) = rcsim_runner::run_with_servers(&calm, &options, &servers, &go_on, &mut ())?;
+    let (run, _) = interrupt::promptly(|go_on| {
+        let _spinner = Spinner::new("running the program without faults", terminal);
+        rcsim_runner::run_with_servers(&calm, &options, &servers, go_on, &mut ())
+    })?;
     if run.expectations.iter().any(|expectation| expectation.held() == Some(false)) {
         terminal.warning("the program fails even without faults, so it gets none");
         return Ok((calm, None));
