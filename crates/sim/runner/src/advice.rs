@@ -110,7 +110,8 @@ fn with_same_cause(variant: &Scenario, scenario: &Scenario, run: &Summary) -> Sc
 
 /// A time at which a harm has come, or will not come any more, even if a change has put it off.
 fn end_of_cause(variant: &Scenario, scenario: &Scenario, run: &Summary, harm: &TestedHarm) -> Span {
-    let faults = run.faults.iter().filter(|fault| variant.entry(&fault.id).is_some());
+    let entries = variant.entries_by_id();
+    let faults = run.faults.iter().filter(|fault| entries.contains_key(fault.id.as_str()));
     let ends_ns = faults.flat_map(|fault| &fault.executions).map(|it| it.end_ns.unwrap_or(u64::MAX));
     let timeout_ms = FaultTimes::of(variant).timeout_ms.max(FaultTimes::of(scenario).timeout_ms);
     let delay_ns = timeout_ms.saturating_mul(LONGEST_DELAY_TIMEOUTS * 1_000_000).saturating_add(SYNC_NS);

@@ -21,8 +21,9 @@ impl MessageHit {
     pub(crate) fn all(scenario: &Scenario, run: &Summary, log: &MessageLog) -> Vec<MessageHit> {
         let fired =
             run.faults.iter().enumerate().filter(|(_, fault)| fault.fired() && fault.executions.len() == 1);
+        let entries = scenario.entries_by_id();
         let hits = fired.filter_map(|(entry, fault)| {
-            let planned = scenario.timeline.iter().find(|it| it.id == fault.id)?;
+            let planned = *entries.get(fault.id.as_str())?;
             let Action::Messages { count: Some(1), .. } = planned.action else { return None };
             // With `skip`, as the page writes it, the fault ends when its message is sent.
             let end_ns = fault.executions[0].end_ns?;

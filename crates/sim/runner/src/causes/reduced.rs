@@ -1,7 +1,10 @@
 //! The cause of a harm as a scenario of its own, from which shrinking starts, and on which advice is tested.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use rcsim_observe::impact::{Factor, TestedHarm};
 use rcsim_observe::{ActionKind, Summary};
+use rcsim_protocol::Gather;
 use rcsim_scenario::{Action, Entry, FailoverOption, Scenario, Span, Target, When};
 
 use super::experiments::FAILOVER_NS;
@@ -15,8 +18,9 @@ pub fn reduced_scenario(plan: &Scenario, run: &Summary, harm: &TestedHarm) -> Sc
     let lacks_restart =
         |factor: &Factor| matches!(factor.executions(), [only] if ends_process(run.faults[only.fault].kind));
     let needs_restarts = harm.factors.iter().any(lacks_restart);
+    let numbers: BTreeMap<&str, usize> = run.faults.iter().map(|it| it.id.as_str()).zip(0..).gather();
     let is_needed = |entry: &Entry| {
-        let Some(fault) = run.faults.iter().position(|it| it.id == entry.id) else { return true };
+        let Some(&fault) = numbers.get(entry.id.as_str()) else { return true };
         harm.executions().any(|it| it.fault == fault)
             || is_given(entry, plan, run)
             || run.findings.iter().any(|it| it.facts.entry.as_ref() == Some(&entry.id))
@@ -38,7 +42,8 @@ pub fn reduced_scenario(plan: &Scenario, run: &Summary, harm: &TestedHarm) -> Sc
             action,
         )
     });
-    let entries = plan.timeline.iter().filter(|entry| others.iter().all(|it| it.id != entry.id)).cloned();
+    let left_out: BTreeSet<&str> = others.iter().map(|it| it.id.as_str()).gather();
+    let entries = plan.timeline.iter().filter(|entry| !left_out.contains(entry.id.as_str())).cloned();
     Scenario {
         timeline: promotions.chain(entries).collect(),
         nemesis: None,

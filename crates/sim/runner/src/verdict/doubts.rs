@@ -143,12 +143,18 @@ fn missing_failover(plan: &Scenario, run: &Summary) -> Option<Doubt> {
     }
     let random = entries_with_ledgers(plan, run).filter(|(entry, _)| entry.origin == Origin::Nemesis);
     let mut executions = random.flat_map(|(_, ledger)| &ledger.executions);
-    executions.find_map(|fault| unreplaced_master(plan, run, fault))
+    let failover_ns = FaultTimes::of(plan).failover_ms() * 1_000_000;
+    executions.find_map(|fault| unreplaced_master(plan, run, fault, failover_ns))
 }
 
 /// A master that this fault alone took away for longer than a failover takes, although one of its replicas was unharmed.
-fn unreplaced_master(plan: &Scenario, run: &Summary, fault: &FaultExecution) -> Option<Doubt> {
-    let due_ns = fault.start_ns + FaultTimes::of(plan).failover_ms() * 1_000_000;
+fn unreplaced_master(
+    plan: &Scenario,
+    run: &Summary,
+    fault: &FaultExecution,
+    failover_ns: u64,
+) -> Option<Doubt> {
+    let due_ns = fault.start_ns + failover_ns;
     let downtimes = &run.impact.downtimes;
     let next = downtimes.partition_point(|it| it.from_ns < fault.start_ns);
     let outage = downtimes.get(next).filter(|it| it.from_ns < due_ns)?;

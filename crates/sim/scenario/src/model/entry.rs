@@ -1,6 +1,8 @@
 //! One entry of the timeline, and the entries that it can stand for.
 
-use rcsim_protocol::Version;
+use std::collections::BTreeMap;
+
+use rcsim_protocol::{Gather, Version};
 
 use super::{
     Action, ActionKind, Aim, AuditDemand, Expectation, Origin, PartOf, ProgramSpec, RestartChange, Scenario,
@@ -111,6 +113,13 @@ impl Entry {
 }
 
 impl Scenario {
+    /// The timeline entries by their ids. A loop over the faults of a run needs this, because [`Scenario::entry`] searches
+    /// the whole timeline.
+    pub fn entries_by_id(&self) -> BTreeMap<&str, &Entry> {
+        // Reversed, so that the first entry wins if a program has given an id twice.
+        self.timeline.iter().rev().map(|entry| (entry.id.as_str(), entry)).gather()
+    }
+
     /// The timeline entry with this id.
     pub fn entry(&self, id: &str) -> Option<&Entry> {
         self.timeline.iter().find(|entry| entry.id == id)

@@ -2,7 +2,7 @@
 //!
 //! Times and requests count up to the final heal, so all combinations are measured over the same period.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use rcsim_observe::impact::{Downtime, FaultImpact, FaultOutcome, Impact, KeyCount};
@@ -12,7 +12,7 @@ use rcsim_report::answer::{TimeDown, has_degraded_links};
 use rcsim_report::applications;
 use rcsim_report::verdict::{Warning, WarningKind};
 use rcsim_runner::{Options, REPLY_ID, excuse};
-use rcsim_scenario::{Scenario, Span};
+use rcsim_scenario::{Entry, Scenario, Span};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -135,14 +135,15 @@ impl RunCost {
         let is_inconclusive = run.verdict != Verdict::Passed && problems.is_empty() && !is_only_down;
         let reason = || VerdictText::of(run).reason;
         let down = TimeDown::of(run);
+        let facts = RunFacts::of(run, plan);
         RunCost {
             inconclusive: is_inconclusive.then(reason),
             problems,
-            down_us: time_us(&impact.downtimes, 0..u64::MAX, run),
-            no_writes_us: time_us(&impact.write_downtimes, 0..u64::MAX, run),
+            down_us: facts.time_us(&impact.downtimes, 0..u64::MAX, run),
+            no_writes_us: facts.time_us(&impact.write_downtimes, 0..u64::MAX, run),
             was_healed: !impact.healed_faults.is_empty(),
             stays_down: impact.is_still_down()
-                || healed_outage_ns(impact).is_some()
+                || facts.healed_outage_ns.is_some()
                 || down == TimeDown::NeverServed,
             has_degraded_links: has_degraded_links(run),
             served: impact.requests.served,
@@ -153,7 +154,7 @@ impl RunCost {
             has_competing_elections: impact.competing_elections.is_some(),
             warnings: Warning::all_of(run).iter().map(|it| it.kind).collect(),
             is_untested: applications::untested(run).is_some(),
-            faults: faults(run, plan),
+            faults: faults(run, &facts),
         }
     }
 
@@ -204,15 +205,42 @@ impl RunCost {
     }
 }
 
+/// What all faults of a run share. Finding it again for each fault would cost the square of their number.
+struct RunFacts<'a> {
+    entries: BTreeMap<&'a str, &'a Entry>,
+    knows_time_down: bool,
+    healed_outage_ns: Option<u64>,
+}
+
+impl<'a> RunFacts<'a> {
+    fn of(run: &Summary, plan: &'a Scenario) -> RunFacts<'a> {
+        RunFacts {
+            entries: plan.entries_by_id(),
+            knows_time_down: TimeDown::of(run).ns().is_some(),
+            healed_outage_ns: healed_outage_ns(&run.impact),
+        }
+    }
+
+    fn planned_length(&self, id: &str) -> Option<Span> {
+        self.entries.get(id)?.action.length()
+    }
+
+    /// How much of a period before the final heal these downtimes cover; `None` if that cannot be told.
+    fn time_us(&self, downtimes: &[Downtime], period: Range<u64>, run: &Summary) -> Option<u64> {
+        let end_ns = period.end.min(run.impact.healed_ns.unwrap_or(u64::MAX));
+        self.knows_time_down.then(|| Downtime::time_within(downtimes, period.start..end_ns) / 1_000)
+    }
+}
+
 impl FaultCost {
-    fn of(fault: &FaultImpact, run: &Summary, plan: &Scenario) -> FaultCost {
+    fn of(fault: &FaultImpact, run: &Summary, facts: &RunFacts<'_>) -> FaultCost {
         let impact = &run.impact;
         let ledger = &run.faults[fault.fault];
-        let length = planned_length(&ledger.id, plan);
-        let is_stall = stall_ns(fault, run, plan).is_some();
+        let length = facts.planned_length(&ledger.id);
+        let is_stall = stall_ns(fault, run, facts).is_some();
         let was_healed =
-            healed_outage_ns(impact).is_some_and(|ns| (fault.from_ns..=fault.until_ns).contains(&ns));
-        let is_random = plan.entry(&ledger.id).is_some_and(|entry| entry.origin.is_drawn());
+            facts.healed_outage_ns.is_some_and(|ns| (fault.from_ns..=fault.until_ns).contains(&ns));
+        let is_random = facts.entries.get(ledger.id.as_str()).is_some_and(|entry| entry.origin.is_drawn());
         let labels = ledger.overall().labels();
         let targets = if labels.len() > MOST_TARGETS { String::new() } else { labels.join(", ") };
         FaultCost {
@@ -221,7 +249,7 @@ impl FaultCost {
                 let length = length.map(|length| format!(" for {length}")).unwrap_or_default();
                 format!("{} {targets}", ledger.word()).trim_end().to_owned() + &length
             }),
-            down_us: time_us(&impact.downtimes, fault.from_ns..fault.until_ns, run),
+            down_us: facts.time_us(&impact.downtimes, fault.from_ns..fault.until_ns, run),
             not_served: (impact.requests.due() > 0).then_some(fault.not_served),
             lost: (impact.requests.due() > 0 && !impact.may_hide_lost_writes()).then_some(fault.lost_writes),
             lost_keys: impact.has_data_set.then_some(fault.lost_keys),
@@ -239,18 +267,8 @@ impl FaultCost {
     }
 }
 
-/// How much of a period before the final heal these downtimes cover; `None` if that cannot be told.
-fn time_us(downtimes: &[Downtime], period: Range<u64>, run: &Summary) -> Option<u64> {
-    let end_ns = period.end.min(run.impact.healed_ns.unwrap_or(u64::MAX));
-    TimeDown::of(run).ns().map(|_| Downtime::time_within(downtimes, period.start..end_ns) / 1_000)
-}
-
-fn planned_length(id: &str, plan: &Scenario) -> Option<Span> {
-    plan.timeline.iter().find(|entry| entry.id == id)?.action.length()
-}
-
 /// How long a fault lasted, if it was a stall. One that only the final heal has ended is judged by its `for`.
-fn stall_ns(fault: &FaultImpact, run: &Summary, plan: &Scenario) -> Option<u64> {
+fn stall_ns(fault: &FaultImpact, run: &Summary, facts: &RunFacts<'_>) -> Option<u64> {
     let ledger = &run.faults[fault.fault];
     let kind = ledger.kind?;
     if kind.harm()? == Harm::KillsProcess || kind == ActionKind::Stop {
@@ -259,17 +277,17 @@ fn stall_ns(fault: &FaultImpact, run: &Summary, plan: &Scenario) -> Option<u64> 
     let healed_ns = run.impact.healed_ns.unwrap_or(u64::MAX);
     let length_ns = match fault.ended_ns.filter(|ended_ns| *ended_ns < healed_ns) {
         Some(ended_ns) => ended_ns - fault.from_ns,
-        None => planned_length(&ledger.id, plan)?.as_nanos(),
+        None => facts.planned_length(&ledger.id)?.as_nanos(),
     };
     (length_ns <= LONGEST_STALL.as_nanos()).then_some(length_ns)
 }
 
 /// A failover is needless if all faults that overlap are stalls. It counts once, for the longest of them.
-fn mark_needless(costs: &mut [FaultCost], run: &Summary, plan: &Scenario) {
+fn mark_needless(costs: &mut [FaultCost], run: &Summary, facts: &RunFacts<'_>) {
     let mut groups = Vec::<Vec<(usize, Option<u64>)>>::new();
     let mut covered_ns = 0;
     for (index, fault) in run.impact.faults.iter().enumerate() {
-        let member = (index, stall_ns(fault, run, plan));
+        let member = (index, stall_ns(fault, run, facts));
         match groups.last_mut() {
             Some(group) if fault.from_ns < covered_ns => group.push(member),
             _ => groups.push(vec![member]),
@@ -286,11 +304,11 @@ fn mark_needless(costs: &mut [FaultCost], run: &Summary, plan: &Scenario) {
 }
 
 /// The steps of a rollout overlap each other. If the run has no other fault, they are one fault with the cost of the run.
-fn faults(run: &Summary, plan: &Scenario) -> Vec<FaultCost> {
+fn faults(run: &Summary, facts: &RunFacts<'_>) -> Vec<FaultCost> {
     let impact = &run.impact;
     let mut steps: Vec<FaultCost> =
-        impact.faults.iter().map(|fault| FaultCost::of(fault, run, plan)).collect();
-    mark_needless(&mut steps, run, plan);
+        impact.faults.iter().map(|fault| FaultCost::of(fault, run, facts)).collect();
+    mark_needless(&mut steps, run, facts);
     // Drawn faults are grouped by their kind instead, because their ids differ from seed to seed.
     let ledgers = || impact.faults.iter().map(|fault| &run.faults[fault.fault]);
     let has_all = |rollout: &&str| ledgers().all(|it| !it.is_drawn && it.rollout() == Some(rollout));
@@ -299,7 +317,7 @@ fn faults(run: &Summary, plan: &Scenario) -> Vec<FaultCost> {
     vec![FaultCost {
         id: rollout.to_owned(),
         says: Some(rollout.to_owned()),
-        down_us: time_us(&impact.downtimes, 0..u64::MAX, run),
+        down_us: facts.time_us(&impact.downtimes, 0..u64::MAX, run),
         not_served: first.not_served.map(|_| impact.requests.not_served()),
         lost: first.lost.map(|_| run.clients.lost_acknowledged),
         lost_keys: first.lost_keys.map(|_| impact.lost_data().keys),
