@@ -258,13 +258,10 @@ fn the_folder_of_a_sweep_is_opened_and_finished() {
 /// The two files are the shards of a comparison with two seeds.
 #[test]
 #[ignore = "slow"]
-fn result_files_of_a_comparison_are_merged_and_continued() {
+fn result_files_of_a_comparison_are_merged_and_kept() {
     let folder = empty_folder("comparison-of-0.2");
     let [first, second] = ["comparison-1.jsonl", "comparison-2.jsonl"].map(|name| {
-        // Runs of different versions are never mixed in one table. This test is about the file format.
-        let version = concat!(r#""version":""#, env!("CARGO_PKG_VERSION"), '"');
-        let text = read(&format!("0.2/{name}")).replace(r#""version":"0.2.0""#, version);
-        fs::write(folder.join(name), text).expect("target/ can be written");
+        fs::write(folder.join(name), read(&format!("0.2/{name}"))).expect("target/ can be written");
         folder.join(name)
     });
     let merged = folder.join("merged.jsonl");
@@ -285,9 +282,8 @@ fn result_files_of_a_comparison_are_merged_and_continued() {
     let options = ["--vary=cluster.replicas=1,2", "--seeds=2", "--out", path_text(&first)];
     let ended = rcsim(&[&["compare", path_text(&scenario)], &options[..]].concat());
     assert_eq!(ended.code, 0, "{}", ended.stderr);
-    let continued = fs::read_to_string(&first).expect("it is there");
-    let added = continued.strip_prefix(&stored).expect("the stored runs are kept");
-    assert_eq!(added.lines().count(), 2, "only the second seed is run, once for each variant");
+    let aside = fs::read_to_string(folder.join("comparison-1.jsonl.rcsim-0.2.0"));
+    assert_eq!(aside.expect("the stored runs are kept"), stored);
 }
 
 /// Sends a command as redis-py does, and reads the first line of the reply.

@@ -30,6 +30,8 @@ fn every_key_and_word_of_the_schema_is_drawn() {
     assert!(missing.remove("nemesis.faults=everything"), "it is tested in everything.rs");
     // A drawn origin would excuse failures.
     missing.retain(|key| !key.contains(".origin") && key != "drill.drill");
+    // Only the steps of a saved plan have this key.
+    missing.retain(|key| !key.starts_with("part.") && !key.contains(".part-of"));
     assert!(missing.remove("scenario.hooks-of-test"), "only a Rust test can run such a scenario");
     // An exercise does not affect the run.
     missing.retain(|key| !key.contains("exercise"));

@@ -168,8 +168,9 @@ fn the_default_faults_at_requests_can_be_switched_off() {
             format!("for seed in 1 2 3 4 5 6; do rcsim plan --seed $seed {options} -- {SHOP} sets; done");
         bash(&folder, &script, 0).stdout
     };
-    assert!(plans("").contains("\"when\""));
-    assert!(!plans("--set request-faults=null").contains("\"when\""));
+    let at_a_request = r#""when": { "command""#;
+    assert!(plans("").contains(at_a_request));
+    assert!(!plans("--set request-faults=null").contains(at_a_request));
 }
 
 #[test]

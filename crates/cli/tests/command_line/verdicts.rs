@@ -110,7 +110,7 @@ fn a_fault_without_effect_gets_its_one_cause_and_remedy() {
         (r#"{ "at": "2s", "stop": "n5" },"#, r#""restart": "n5""#, "n5 was still shutting down"),
         (crash, r#""stop": "n5""#, "n5 was already down: add `restart` first"),
         (crash, r#""pause": "n5", "for": "1s""#, "n5 was down: add `restart` first"),
-        (crash, r#""command": { "node": "n5", "argv": ["PING"] }"#, "n5 was down: add `restart` first"),
+        (crash, r#""command": { "node": "n5", "argv": ["SAVE"] }"#, "n5 was down: add `restart` first"),
         ("", r#""resume": "n5""#, "n5 was not paused: add `pause` first"),
         ("", r#""heal": true"#, "no network fault was active"),
         ("", r#""backup": "n1""#, "n1 had no snapshot on disk: send `SAVE` first"),

@@ -294,7 +294,7 @@ fn a_weakness_has_the_partition_that_reordered_the_news() {
 #[test]
 fn a_cause_leaves_out_the_password_of_its_command() {
     let timeline = json!([command("n1", "CONFIG SET masterauth s3cret min-replicas-to-write 3")]);
-    assert_begins_with(&scenario(json!({}), timeline), &[], &["masterauth *** min-replicas-to-write"]);
+    assert_begins_with(&scenario(json!({}), timeline), &[], &["masterauth password-1 min-replicas-to-write"]);
 }
 
 #[test]

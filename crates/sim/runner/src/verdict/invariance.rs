@@ -76,10 +76,10 @@ fn renaming_entries_changes_no_verdict() {
         let original = scenario(timeline);
         let expected = judge(&original, seed);
         let ids = Vec::from_iter(original.timeline.iter().map(|entry| entry.id.clone()));
-        for first in 0..ENDINGS.len() {
+        for (number, first_ending) in (0..).zip(ENDINGS) {
             // Each entry gets a name that looks like that of a step of the entry before it.
-            let stream = &mut stream(seed * 10 + first as u64);
-            let mut names = vec!["a".to_owned(), format!("a{}", ENDINGS[first])];
+            let stream = &mut stream(seed * 10 + number);
+            let mut names = vec!["a".to_owned(), format!("a{first_ending}")];
             while names.len() < ids.len() {
                 let ending = ENDINGS[stream.below(ENDINGS.len() as u32) as usize];
                 names.push(format!("{}{ending}", names[names.len() - 1]));
