@@ -1,5 +1,7 @@
 //! A table of numbers in which each column takes only as many bits as its range needs.
 
+use std::ops::Range;
+
 /// Rows of `N` numbers. Zero stands for "none" in many columns, so it does not widen a range.
 #[derive(Debug)]
 pub(crate) struct PackedRows<const N: usize> {
@@ -53,6 +55,12 @@ impl<const N: usize> PackedRows<N> {
         row
     }
 
+    /// One column of some rows. That is several times faster than reading the whole rows.
+    pub(crate) fn column(&self, column: usize, rows: Range<usize>) -> impl Iterator<Item = u64> {
+        let start = self.len * self.widths[..column].iter().map(|width| usize::from(*width)).sum::<usize>();
+        rows.map(move |index| self.cell(column, start, index))
+    }
+
     /// The first number of a row.
     #[inline(always)]
     pub(crate) fn first_of(&self, index: usize) -> u64 {
@@ -96,6 +104,9 @@ mod tests {
             let row = |n: u64| [n, 0, (u64::MAX >> shift) / n, u64::MAX, n % 2 * (u64::MAX - n), 0];
             let rows: Vec<_> = (1..70).map(row).collect();
             let packed = PackedRows::of(&rows);
+            for column in 0..6 {
+                assert!(packed.column(column, 5..rows.len()).eq(rows[5..].iter().map(|row| row[column])));
+            }
             assert!((0..rows.len()).map(|index| packed.row(index)).eq(rows));
         }
     }

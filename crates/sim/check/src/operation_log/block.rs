@@ -134,13 +134,14 @@ impl Block {
     }
 
     fn outcome(&self, [variant, text, value, len]: Item) -> Outcome {
-        let elements = || (value as usize..(value + len) as usize).map(|at| self.elements.row(at));
+        let rows = || value as usize..(value + len) as usize;
+        let elements = || rows().map(|at| self.elements.row(at));
         match variant {
             0 => Outcome::Written,
             1 => Outcome::Read(Some(value)),
             2 => Outcome::Read(None),
             3 => Outcome::Counted(value.cast_signed()),
-            4 => Outcome::Listed(elements().map(|it| it[2]).collect()),
+            4 => Outcome::Listed(self.elements.column(2, rows()).collect()),
             5 => Outcome::Fields(elements().map(|it| (self.text(it[1]), it[2])).collect()),
             6 => Outcome::Delivered(Some(StreamEntry { id: self.text(text), value }.into())),
             7 => Outcome::Delivered(None),
