@@ -32,7 +32,12 @@ pub(crate) fn apply(
     if options.needs_passwords {
         return Ok(());
     }
-    let passwords = scenario.passwords();
+    // An import has tried its scripts already.
+    let passwords = if source.imported.is_some() {
+        scenario.passwords()
+    } else {
+        rcsim_import::passwords_in_use(scenario)
+    };
     if passwords.values.contains(MASK) && arguments.set.iter().any(|(_, value)| value.contains(MASK)) {
         return Err(CommandError::Message(format!(
             "an option has {MASK} in place of a password, which rcsim does not print; put the password back"
@@ -51,7 +56,7 @@ pub(crate) fn apply(
         None if options.keeps_passwords || is_public || wanted.is_empty() => Placeholders::new(),
         None => {
             let placeholders = rcsim_import::rename_passwords(scenario, wanted.clone(), vocabulary);
-            let left = scenario.passwords().values;
+            let left = rcsim_import::passwords_in_use(scenario).values;
             let is_incomplete = wanted.iter().any(|password| left.contains(password));
             if shown.insert((String::new(), REPLACED.to_owned())) {
                 if is_incomplete { terminal.warning(NOT_REPLACED) } else { terminal.note(REPLACED) }

@@ -66,7 +66,10 @@ pub(crate) fn hide_typed_passwords() -> Result<(), CommandError> {
 /// The passwords anywhere on a command line that could not be parsed.
 pub(crate) fn in_typed_words() -> Secrets {
     let mut secrets = Secrets::new(Vec::new());
-    secrets.add_arguments(passwords_in(&typed_words()));
+    let words = typed_words();
+    secrets.add_arguments(passwords_in(&words));
+    // A word may also be a mistyped setting, such as `requirepass x`.
+    secrets.add_passwords(&Passwords::of(words.iter().map(String::as_str)));
     secrets
 }
 

@@ -10,7 +10,7 @@ use crate::secrets::contents;
 use crate::testing::{assert_says, workplace};
 
 /// Timeline entries, each with a password of its own in place of `@@`. The nodes' password is `NODES`.
-const SPELLINGS: [&str; 19] = [
+const SPELLINGS: [&str; 20] = [
     r#""cli": "-h n1", "types": ["auth NODES", "config get requirepass"]"#,
     r#""cli": "-h n1", "types": ["auth bob @@", "hello 2 auth bob @@"]"#,
     r#""cli": "-h n1 -a @@ ping""#,
@@ -21,6 +21,7 @@ const SPELLINGS: [&str; 19] = [
     r#""command": { "node": "n1", "argv": ["AUTH", "@@"] }"#,
     r#""command": { "node": "n1", "argv": ["CONFIG", "SET", "masterauth", "@@"] }"#,
     r#""session": { "node": "n1", "name": "a", "commands": ["AUTH @@", "PING"] }"#,
+    r#""restart": "n6", "settings": { "masterauth": "@@" }"#,
     r#""sh": ["PW=NODES", "redis-cli -h n1 -a \"$PW\" ping"]"#,
     r#""sh": ["set -x", "redis-cli -h n1 -a @@ ping"]"#,
     r#""sh": ["set -x", "X=@@", "redis-cli -h n1 -a $X ping"]"#,
@@ -140,6 +141,35 @@ fn a_placeholder_changes_no_login() {
         "A=made; $cli --user ann -a ${A}-up-2 ping",
     ] {
         assert_eq!(outputs_of_programs(&folder, &scenario(script)), ["PONG\n"], "{script}");
+    }
+}
+
+#[test]
+fn data_that_only_looks_like_a_password_stays() {
+    let folder = empty_folder("passwords-data");
+    let scenario = |entry: Value| json!({ "name": "x", "timeline": [entry], "until": "1s" });
+    for (script, output) in [
+        (
+            "redis-cli -h n1 hset b auth oauth2-google >/dev/null; redis-cli -h n1 hget b auth",
+            "oauth2-google\n",
+        ),
+        (
+            "LOCK_TOKEN=worker-17; redis-cli -h n1 set b $LOCK_TOKEN >/dev/null; redis-cli -h n1 strlen b",
+            "9\n",
+        ),
+        ("echo 'PASS: cluster_state:ok'", "PASS: cluster_state:ok\n"),
+        ("echo auth failed-over | wc -c", "17\n"),
+    ] {
+        assert_eq!(outputs_of_programs(&folder, &scenario(json!({ "at": "0s", "sh": script }))), [output]);
+    }
+}
+
+#[test]
+fn an_error_hides_the_password_of_a_mistyped_option() {
+    let folder = empty_folder("passwords-mistyped");
+    for option in ["requirpass=made-up-1", "'requirepass made-up-1'"] {
+        let error = bash(&folder, &format!("rcsim run --set {option}"), 2).stderr;
+        assert!(error.contains("***") && !error.contains("made-up"), "{error}");
     }
 }
 

@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
 use rcsim_protocol::passwords::{
-    Found, Passwords, find_in_words, is_distinctive, is_password_setting, is_placeholder, looks_generated,
+    Evidence, Found, Passwords, find_in_words, is_distinctive, is_password_setting, is_placeholder,
+    looks_generated,
 };
 
 use crate::{Action, Diagnostics, Scenario};
@@ -27,7 +28,8 @@ impl Scenario {
     pub fn passwords(&self) -> Passwords {
         let mut search = Search::default();
         let of_nodes = self.cluster.nodes.iter().flat_map(|node| &node.settings);
-        for (name, value) in self.cluster.settings.iter().chain(of_nodes) {
+        let of_restarts = self.timeline.iter().flat_map(|entry| &entry.restart_change.settings);
+        for (name, value) in self.cluster.settings.iter().chain(of_nodes).chain(of_restarts) {
             if is_password_setting(name) {
                 search.add_sure(value);
             } else if name == "user" {
@@ -48,7 +50,7 @@ impl Scenario {
     }
 
     /// Whether a password is also part of a name or of one of our own words, such as `failover`.
-    fn has_other_use_for(&self, password: &str) -> bool {
+    pub fn has_other_use_for(&self, password: &str) -> bool {
         // A number may also be a size or a value that a command increments.
         if !is_distinctive(password) || password.bytes().all(|byte| byte.is_ascii_digit()) {
             return true;
@@ -91,7 +93,9 @@ impl Search {
     }
 
     fn add_words(&mut self, words: &[String]) {
-        find_in_words(words).into_iter().for_each(|(_, found)| self.add(found));
+        // Redis takes any other word as data, whatever it looks like.
+        let sure = find_in_words(words).into_iter().filter(|(_, found)| found.evidence.is_sure());
+        sure.for_each(|(_, found)| self.add(found));
     }
 
     fn add_text(&mut self, text: &str) {
@@ -99,7 +103,7 @@ impl Search {
     }
 
     fn add(&mut self, found: Found) {
-        if found.evidence.is_sure() || looks_generated(&found.value) {
+        if found.evidence.is_sure() || found.evidence == Evidence::Name && looks_generated(&found.value) {
             self.add_sure(&found.value);
         } else {
             self.passwords.values.insert(found.value);

@@ -16,7 +16,7 @@ pub mod fuzzer;
 mod passwords;
 mod yaml;
 
-pub use passwords::renaming::rename_passwords;
+pub use passwords::renaming::{passwords_in_use, rename_passwords};
 
 // These tests share the binary of the unit tests. They are in `tests/` because they read files, which no code in `src/` may.
 #[cfg(test)]

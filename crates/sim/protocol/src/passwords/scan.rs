@@ -18,8 +18,13 @@ const OTHER_PROGRAMS: [&str; 19] = [
 const AFTER_AUTH: [&str; 4] = ["keys", "copy", "replace", "setname"];
 /// The options of redis-cli whose value is a password, besides `-a`.
 const CLI_OPTIONS: [&str; 3] = ["--pass", "--cluster-from-pass", "--cluster-to-pass"];
-/// Values of variables such as `ALLOW_EMPTY_PASSWORD`.
-const SWITCHES: [&str; 7] = ["yes", "no", "true", "false", "on", "off", "null"];
+/// Its other options with a value, which may come before the name of the command.
+const CLI_VALUE_OPTIONS: [&str; 12] =
+    ["-a", "-h", "-p", "-u", "-n", "-s", "-r", "-i", "-t", "--user", "--cert", "--key"];
+/// How a shell gets an apostrophe into single quotes.
+const APOSTROPHES: [&str; 2] = [r"'\''", r#"'"'"'"#];
+/// Values of variables such as `ALLOW_EMPTY_PASSWORD`, and the start of a counter such as `PASS`.
+const SWITCHES: [&str; 8] = ["yes", "no", "true", "false", "on", "off", "null", "0"];
 /// The number of bytes that are searched for the closing quote of a password.
 const LONGEST: usize = 1_024;
 /// A generated password may begin with a dash too, but is longer than a group of short options. In bytes.
@@ -55,8 +60,8 @@ pub(super) fn is_short_option(word: &str) -> bool {
 struct Command {
     /// Whether a word of it has been read.
     has_begun: bool,
-    /// Whether it calls redis-cli.
-    is_cli: bool,
+    /// Where the arguments of redis-cli begin, if it calls that.
+    cli_arguments: Option<usize>,
     /// Whether it calls one of the other programs with `-a`.
     is_other: bool,
     /// Whether it is HELLO or MIGRATE, which have an option AUTH.
@@ -112,7 +117,8 @@ impl Scanner<'_, '_> {
         let lower = word.to_ascii_lowercase();
         let is_assigned = is_assigned(word, after);
         let command = &mut self.command;
-        let in_cli = if command.is_cli { Evidence::Redis } else { Evidence::Guess };
+        let is_cli = command.cli_arguments.is_some();
+        let in_cli = if is_cli { Evidence::Redis } else { Evidence::Guess };
         let as_command = if command.has_begun { in_cli } else { Evidence::Redis };
         match lower.as_str() {
             scheme if after.starts_with("://") => {
@@ -124,30 +130,39 @@ impl Scanner<'_, '_> {
                 }
             }
             option if CLI_OPTIONS.contains(&option) => self.argument(at.end, Evidence::Redis),
-            "-a" if command.is_cli || !command.is_other => self.argument(at.end, in_cli),
+            "-a" if is_cli || !command.is_other => self.argument(at.end, in_cli),
             "auth-pass" => {
                 if let Some((master, _)) = self.value_after(at.end) {
                     self.argument(master.end, Evidence::Redis);
                 }
             }
             "auth" | "auth2" if !is_assigned => {
-                let evidence = if command.has_login { Evidence::Redis } else { as_command };
-                self.auth(at.end, evidence);
+                // After the name of another command, it is a key or a value.
+                let is_data =
+                    command.cli_arguments.is_some_and(|start| names_command(&self.text[start..at.start]));
+                if command.has_login {
+                    self.auth(at.end, Evidence::Redis);
+                } else if !is_data {
+                    self.auth(at.end, as_command);
+                } else if !self.text[..at.start].ends_with(' ') {
+                    // A quotation may be a command of its own, such as a line that is typed into redis-cli.
+                    self.auth(at.end, Evidence::Guess);
+                }
             }
             _ if word.starts_with("--") && is_password_name(word) => self.argument(at.end, Evidence::Name),
             _ if is_assigned && (is_password_name(word) || self.variables.contains(word)) => {
                 self.argument(at.end, Evidence::Name);
             }
-            name if after.starts_with("\":") && is_misspelt_key(name) => {
+            name if after.starts_with(['"', '=']) && is_assigned && is_misspelt_key(name) => {
                 self.argument(at.end, Evidence::Guess)
             }
             "setuser" => command.rules = Some(Evidence::Redis),
-            "user" | "--user" if !command.is_cli => command.rules = command.rules.or(Some(as_command)),
+            "user" | "--user" if !is_cli => command.rules = command.rules.or(Some(as_command)),
             "hello" | "migrate" => command.has_login = true,
             "get" => command.is_read = true,
             "set" if previous.eq_ignore_ascii_case("config") => command.is_read = false,
             "cli" | "redis-cli" | "valkey-cli" | "redis_cli" | "valkey_cli" => {
-                *command = Command { is_cli: true, ..Command::default() };
+                *command = Command { cli_arguments: Some(at.end), ..Command::default() };
             }
             name if OTHER_PROGRAMS.contains(&name) => command.is_other = true,
             _ => (),
@@ -188,7 +203,8 @@ impl Scanner<'_, '_> {
             _ => !is_bare || !value.starts_with(['/', '&', '<', '>']),
         };
         // A shell would take it for a redirection.
-        let evidence = if is_bare && self.command.is_cli { Evidence::Guess } else { evidence };
+        let evidence =
+            if is_bare && self.command.cli_arguments.is_some() { Evidence::Guess } else { evidence };
         if is_rule {
             self.record(at, quote, evidence);
         }
@@ -249,13 +265,19 @@ impl Scanner<'_, '_> {
 
     fn end_of_value(&self, start: usize, quote: Option<char>) -> usize {
         let rest = &self.text[start..];
-        let is_end = |&(index, letter): &(usize, char)| {
-            let is_last =
-                || !rest[index + 1..].starts_with(|next: char| next.is_alphanumeric() || next == '\\');
-            let closes = quote.map_or(letter == ' ' || letter == '\t', |quote| letter == quote && is_last());
-            closes || index >= LONGEST || matches!(letter, '\n' | '\r')
-        };
-        let value = &rest[..rest.char_indices().find(is_end).map_or(rest.len(), |(index, _)| index)];
+        let mut length = 0;
+        while let Some(letter) = rest[length..].chars().next() {
+            let after = &rest[length + letter.len_utf8()..];
+            let is_last = !after.starts_with(|next: char| next.is_alphanumeric() || next == '\\');
+            let closes = quote.map_or(letter == ' ' || letter == '\t', |quote| letter == quote && is_last);
+            match APOSTROPHES.iter().find(|it| quote == Some('\'') && rest[length..].starts_with(**it)) {
+                _ if length >= LONGEST || matches!(letter, '\n' | '\r') => break,
+                Some(apostrophe) => length += apostrophe.len(),
+                None if closes => break,
+                None => length += letter.len_utf8(),
+            }
+        }
+        let value = &rest[..length];
         let value = value
             .strip_suffix("\\n'")
             .or(value.strip_suffix("\\n\""))
@@ -289,12 +311,28 @@ impl Scanner<'_, '_> {
     }
 }
 
-/// Whether a variable or a key gets a value here. The colons of `user:token:17` only join the parts of a name.
+/// Whether a variable or a key gets a value here. The colons of `user:token:17` only join the parts of a name, and `PASS: …`
+/// is the result of a test.
 fn is_assigned(name: &str, after: &str) -> bool {
     let is_part_of_name = after.strip_prefix(':').is_some_and(|it| it.starts_with(char::is_alphanumeric))
         && !name.contains(char::is_uppercase)
         && !name.contains("password");
-    after.trim_start_matches(['"', '\'', '\\']).starts_with(['=', ':']) && !is_part_of_name
+    let is_result = name.eq_ignore_ascii_case("pass") && after.starts_with(": ");
+    after.trim_start_matches(['"', '\'', '\\']).starts_with(['=', ':']) && !is_part_of_name && !is_result
+}
+
+/// Whether these arguments of redis-cli include the name of a command. A variable may hold options, so it does not count.
+fn names_command(arguments: &str) -> bool {
+    const MOST_OPTIONS: usize = 64;
+    let words = arguments.split_whitespace().map(|word| word.trim_matches(['"', '\'', '\\', ',', ':']));
+    let mut is_value = false;
+    for word in words.take(MOST_OPTIONS).filter(|word| !word.is_empty()) {
+        if !is_value && word.bytes().all(|byte| byte.is_ascii_alphabetic()) {
+            return true;
+        }
+        is_value = CLI_VALUE_OPTIONS.contains(&word) || CLI_OPTIONS.contains(&word);
+    }
+    false
 }
 
 /// Whether the text after a `$` names a variable or begins a substitution.
@@ -302,10 +340,13 @@ fn is_reference(text: &str) -> bool {
     text.starts_with(|letter: char| letter.is_ascii_alphanumeric() || "_{($@*".contains(letter))
 }
 
-/// Whether it is a switch, an option or a path, which variables such as `USE_AUTH` and `DB_SECRET` may have too.
+/// Whether it is a switch, an option, a path or a format, which variables such as `USE_AUTH` and `DB_SECRET` may have too.
 fn is_other_value(value: &str) -> bool {
     let is_path = value.starts_with('/') && !value.contains(char::is_uppercase);
-    is_path || is_short_option(value) || SWITCHES.iter().any(|switch| switch.eq_ignore_ascii_case(value))
+    is_path
+        || value.starts_with("%s")
+        || is_short_option(value)
+        || SWITCHES.iter().any(|switch| switch.eq_ignore_ascii_case(value))
 }
 
 /// Whether a command goes on after the line end at this position: after a backslash, or in a list of YAML.

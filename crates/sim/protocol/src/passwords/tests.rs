@@ -28,6 +28,9 @@ fn a_password_is_found_by_the_words_before_it() {
         "printf 'PING\\nAUTH pw\\n'",
         "redis-cli ACL SETUSER u on '>pw' >/dev/null",
         "user default on >pw ~*",
+        "redis-cli -h redis $OPTIONS -c AUTH pw",
+        "requirpass=pw",
+        r#"{ "cli": "-h n1", "types": ["auth pw"] }"#,
         r#"{ "rate": 1, "pasword": "pw" }"#,
         r#"{ "cli": "CONFIG GET hz", "requirepass": "pw" }"#,
         r#"["AUTH pw", "PING"]"#,
@@ -60,6 +63,9 @@ fn passwords_are_masked_and_the_rest_stays() {
     }
     assert_eq!(without_passwords("redis-cli -a 'two words' ping"), "redis-cli -a '***' ping");
     assert_eq!(without_passwords(&format!("TOKEN={} app", "x".repeat(5_000))), "TOKEN=*** app");
+    for spelling in [r"it'\''s-1", r#"it'"'"'s-1"#] {
+        assert_eq!(without_passwords(&format!("redis-cli -a '{spelling}' ping")), "redis-cli -a '***' ping");
+    }
     assert_eq!(without_passwords("redis://:a/b@n1/0"), "redis://:***@n1/0");
 }
 
@@ -72,6 +78,9 @@ fn other_words_stay() {
         "redis-cli -a \"$PASSWORD\" -u redis://n1 AUTH password-1",
         "redis-cli --user bob GET user:token:17 >out",
         "ssh://git@host http://host:80/a@b",
+        "PASS=0; echo 'PASS: cluster_state:ok'",
+        "redis-cli -c -h n1 hset user:1 auth oauth2-google",
+        "printf 'AUTH %s\\r\\n' x",
         "PASS=\nx",
         "é://é -a",
     ] {

@@ -305,7 +305,8 @@ pub(super) fn is_whole_word(text: &str, Occurrence { at, .. }: &Occurrence) -> b
     let is_letter = |letter: char| letter.is_alphanumeric() || "_.-".contains(letter);
     let before = &text[..at.start];
     (!before.ends_with(is_letter) || before.ends_with(":-") || before.ends_with("\\n"))
-        && !text[at.end..].starts_with(is_letter)
+        // A full stop ends a sentence, unless more of a name follows.
+        && !text[at.end..].trim_start_matches('.').starts_with(is_letter)
 }
 
 pub(super) fn spliced(text: &str, occurrences: &[Occurrence], placeholder: &str) -> String {

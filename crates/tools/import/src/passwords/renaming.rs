@@ -6,12 +6,26 @@
 use std::collections::BTreeMap;
 
 use rcsim_protocol::SharedSort;
-use rcsim_protocol::passwords::{occurrences, placeholder};
+use rcsim_protocol::passwords::{Passwords, is_placeholder, occurrences, placeholder};
 use rcsim_scenario::{Action, Scenario, Script, Vocabulary};
 use serde_json::Value;
 
 use super::placeholders::{hash, is_whole_word, spliced};
 use super::uses::Uses;
+
+/// The passwords of a scenario, and also those that only a trial run of its scripts reveals, as in `printf 'AUTH %s' …`.
+pub fn passwords_in_use(scenario: &Scenario) -> Passwords {
+    let mut passwords = scenario.passwords();
+    for password in scripts(scenario).flat_map(|script| Uses::of(script).passwords) {
+        if scenario.has_other_use_for(&password) {
+            passwords.words.insert(password.clone());
+        } else {
+            passwords.words.remove(&password);
+        }
+        passwords.values.extend(Some(password).filter(|password| !is_placeholder(password)));
+    }
+    passwords
+}
 
 /// Replaces these passwords, and returns the placeholder of each. One stays if the scenario would do something else with a
 /// placeholder, for example because a script builds it from parts.
@@ -23,8 +37,7 @@ pub fn rename_passwords(
     let whole = scenario.to_json();
     let mut free = (1..).map(placeholder).filter(|name| !whole.contains(name));
     // The hash of a password that the scenario uses changes only together with that password.
-    let of_calls = scripts(scenario).flat_map(|script| Uses::of(script).passwords);
-    let hashes = Vec::from_iter(scenario.passwords().values.into_iter().chain(of_calls).map(|it| hash(&it)));
+    let hashes = Vec::from_iter(passwords_in_use(scenario).values.iter().map(|password| hash(password)));
     passwords.retain(|password| !hashes.contains(password));
     // One password may contain another.
     passwords.shared_sort_by_key(|password| std::cmp::Reverse(password.len()));
@@ -72,11 +85,12 @@ impl Renaming {
         spliced(&text, &places, &self.placeholder)
     }
 
-    /// Whether the new script makes the calls of the old one, with the placeholder wherever the password was.
+    /// Whether the new script logs in with the placeholder, and does all else as before. An expectation may depend on a
+    /// password that the script also prints or stores.
     fn calls_the_same(&self, old: &Script, new: &Script) -> bool {
         let [old, new] = [old, new].map(Uses::of);
-        let renamed = |texts: &[String]| Vec::from_iter(texts.iter().map(|text| self.of_text(text)));
-        renamed(&old.words) == new.words && renamed(&old.passwords) == new.passwords
+        let passwords = old.passwords.iter().map(|password| self.of_text(password)).collect();
+        new == Uses { passwords, ..old }
     }
 }
 

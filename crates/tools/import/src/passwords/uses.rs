@@ -23,6 +23,8 @@ pub(super) struct Uses {
     /// All words, with the passwords cut out.
     pub(super) words: Vec<String>,
     pub(super) passwords: Vec<String>,
+    /// The standard output of the script.
+    pub(super) printed: String,
 }
 
 impl Uses {
@@ -33,8 +35,9 @@ impl Uses {
         for fails_first in [false, true] {
             let recorder = Recorder { state: Arc::clone(&state), fails_first };
             recorder.state().steps = 0;
-            let shell =
-                Interpreter::new(Arc::new(recorder), Arc::new(|_| ()), Arc::new(|_| ()), script.is_bash());
+            let printer = recorder.clone();
+            let print = Arc::new(move |text: &str| printer.state().uses.printed += text);
+            let shell = Interpreter::new(Arc::new(recorder), print, Arc::new(|_| ()), script.is_bash());
             let _ = Box::pin(shell.hurried().execute(&text))
                 .as_mut()
                 .poll(&mut Context::from_waker(Waker::noop()));
