@@ -189,7 +189,7 @@ WORKLOADS = [
 ]
 # The JSON report includes the check for linearizability.
 GROWING_WORKS = [
-    *(Work(f"`{it}`, 20 minutes", RUN + " --format json", partial(five_keys, it), 20) for it in WORKLOADS),
+    *(Work(f"`{it}`, 50 minutes", RUN + " --format json", partial(five_keys, it), 50) for it in WORKLOADS),
     Work("50,000 short pauses", RUN, short_pauses, 50),
 ]
 

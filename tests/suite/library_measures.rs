@@ -17,7 +17,7 @@ fn case_of(text: &str) -> Case {
 
 fn empty_restart() -> Case {
     case_of(
-        r#"{ "name": "x", "cluster": { "settings": { "cluster-node-timeout": "1s" } }, "until": "4s",
+        r#"{ "name": "x", "cluster": { "settings": { "cluster-node-timeout": "1s" } }, "until": "4s", "accept": ["lost-data"],
              "clients": [{ "name": "app", "rate": "20/s" }], "timeline": [{ "at": "2s", "crash": "n1", "for": "100ms" }] }"#,
     )
 }

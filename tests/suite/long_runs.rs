@@ -42,7 +42,8 @@ fn packed_writes_that_survived_a_failover_are_still_found_lost_with_their_cause(
     let timeline = r#"{ "at": "22s", "command": { "node": "n4", "argv": ["CLUSTER", "FAILOVER"] } },
         { "at": "24s", "crash": "n4", "for": "100ms" }"#;
     let run = run(&clients.join(","), timeline, "25s", true);
-    let written = run.operations.iter().filter(|it| it.outcome.is_ok());
+    // The clients write again once the empty master is back.
+    let written = run.operations.iter().filter(|it| it.outcome.is_ok() && it.told_ns < 25 * SECOND_NS);
     assert!(written.clone().filter(|it| it.told_ns < 22 * SECOND_NS).count() > 70_000);
     assert_eq!(run.losses.len(), written.filter(|it| key_slot(it.key.as_bytes()).number() <= 5460).count());
     let first = &run.losses[0];

@@ -193,7 +193,7 @@ fn coverage_counts_only_what_has_happened() {
         (reshard.to_owned(), [0, 0, 0, 1]),
     ] {
         let text = format!(
-            r#"{{ "name": "x", "cluster": {{ "settings": {{ "cluster-node-timeout": "2s" }} }},
+            r#"{{ "name": "x", "cluster": {{ "settings": {{ "cluster-node-timeout": "2s" }} }}, "accept": ["lost-data"],
                  "clients": [{{ "name": "app", "rate": "50/s" }}], "timeline": [{timeline}], "until": "8s" }}"#
         );
         let coverage = coverage_of(&[Case { scenario: rcsim::parse(&text).expect("a scenario"), seed: 1 }]);

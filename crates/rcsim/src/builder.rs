@@ -44,6 +44,13 @@ impl Builder {
         self
     }
 
+    /// Accepts a harm or a known weakness in a property's cases, like the key `accept` of a scenario: `"lost-data"`, for
+    /// example.
+    pub fn accept(mut self, name: &str) -> Builder {
+        self.scenario.accept.push(name.to_owned());
+        self
+    }
+
     /// The text of a redis.conf for all nodes, such as `include_str!("redis.conf")`. A [`setting`](Self::setting) overrides
     /// it. Its passwords, users, renamed commands and addresses are left out, as in a scenario.
     pub fn redis_conf(mut self, text: &str) -> Builder {

@@ -62,7 +62,7 @@ impl Simulation {
 
     /// The cluster of a scenario at time 0. The timeline and the nemesis act as time passes. The expectations, the
     /// end and the budget of the scenario are ignored; use [`run`](crate::run) for them. Findings that its
-    /// `known-weaknesses` allow do not count.
+    /// `accept` allow do not count.
     pub fn from_scenario(scenario: &Scenario, seed: u64) -> Simulation {
         Simulation::start(scenario, seed, None)
     }

@@ -118,7 +118,7 @@ fn the_repair_that_keeps_the_data_comes_first_and_an_untried_one_is_not_given() 
         assert!(steps[1].starts_with("or restart n1 and") && steps[1].contains("but lost"), "{steps:?}");
         let untried =
             VerdictText::of(&rcsim_runner::run(&parse(&report.plan), &Options::seeded(1))).details().concat();
-        assert!(!untried.contains("restart") && !untried.contains("TAKEOVER"), "{untried}");
+        assert!(!untried.contains("restart n") && !untried.contains("TAKEOVER"), "{untried}");
     }
 }
 

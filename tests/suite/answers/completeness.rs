@@ -11,7 +11,7 @@ const NOT_DRAWN: &[(&str, &str)] = &[
     ("it changes nothing in a run", "$schema format description lesson log exercise wire timeline.origin cluster.releases"),
     (
         "it decides the verdict, and no figure of the closing lines",
-        "expect known-weaknesses generated timeline.check timeline.command.reply timeline.cli.exit timeline.cli.prints
+        "expect accept known-weaknesses generated timeline.check timeline.command.reply timeline.cli.exit timeline.cli.prints
          timeline.sh.exit timeline.sh.prints timeline.exec.exit timeline.exec.prints timeline.exec.background",
     ),
     (

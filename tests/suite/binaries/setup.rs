@@ -189,17 +189,14 @@ fn binary_is_refused_with_the_reason_if_the_scenario_needs_the_model() {
 
 #[test]
 #[ignore = "needs server binaries"]
-fn binary_replica_without_its_masters_password_starts_in_sync_like_the_model() {
+fn binary_replica_without_its_masters_password_starts_without_a_link_like_the_model() {
     let cluster = r#"{ "masters": 1, "settings": { "requirepass": "x", "cluster-node-timeout": "1s" } }"#;
     let scenario =
         rcsim::parse(&format!(r#"{{ "name": "x", "cluster": {cluster}, "until": "1s", "end": "until" }}"#))
             .unwrap();
     let mut cluster = Simulation::from_scenario_with(&scenario, 1, &first_binary()).unwrap();
-    assert_eq!(cluster.holds(State::ReplicasAttached), Ok(()));
     assert!(reply(&mut cluster, "n2", "PING").contains("NOAUTH"));
-    cluster.crash("n2").unwrap();
-    cluster.restart("n2").unwrap();
-    cluster.run_for(Duration::from_secs(8));
+    assert!(Simulation::from_scenario(&scenario, 1).holds(State::ReplicasAttached).is_err());
     assert!(cluster.holds(State::ReplicasAttached).is_err());
 }
 

@@ -57,7 +57,7 @@ fn a_run_that_its_author_ends_in_an_outage_is_inconclusive_and_says_what_it_did_
 }
 
 #[test]
-fn clients_keep_their_period_and_expectations_cover_the_wait() {
+fn clients_and_expectations_cover_the_wait() {
     let expect = ("expect", r#"[{ "availability": "1/10" }, { "event": "promoted" }]"#);
     let crash = ("timeline", r#"[{ "at": "59s", "crash": "n1" }]"#);
     let keys = [("clients", r#"[{ "name": "c1", "rate": "10/s" }]"#), expect, crash];
@@ -65,8 +65,9 @@ fn clients_keep_their_period_and_expectations_cover_the_wait() {
     let short = run(HEALTHY, &[&keys[..], &[("until", "60s"), ("end", "until")]].concat());
     assert_eq!((long.failovers.len(), long.ending.outages.len(), short.ending.outages.len()), (1, 0, 1));
     assert_eq!([&long, &short].map(|run| run.expectations[1].held() == Some(true)), [true, false]);
-    assert_eq!((long.clients.ok, long.availability), (short.clients.ok, short.availability));
-    assert_eq!((long.client_failures, long.faults), (short.client_failures, short.faults));
+    let failed = |run: &Summary| run.availability[0].operations - run.availability[0].answered;
+    assert!(long.clients.ok > short.clients.ok && failed(&long) > failed(&short));
+    assert_eq!(long.faults, short.faults);
 }
 
 #[test]
@@ -158,8 +159,10 @@ fn a_run_waits_for_a_program_that_soon_ends() {
 
 #[test]
 fn a_budget_that_covers_only_the_period_does_not_make_the_verdict_unknown() {
-    let events = run(STAYS_DOWN, &[("until", "60s"), ("end", "until")]).events + 10;
-    let summary = run(STAYS_DOWN, &[("budget.events", &events.to_string())]);
+    // Clients would prolong the period until the outage ends.
+    let idle = ("clients", "[]");
+    let events = run(STAYS_DOWN, &[idle, ("until", "60s"), ("end", "until")]).events + 10;
+    let summary = run(STAYS_DOWN, &[idle, ("budget.events", &events.to_string())]);
     assert_eq!(summary.verdict, Verdict::Vacuous, "the cluster is still down");
     assert!(why_unjudged(&summary, "L2").is_some_and(|why| why.starts_with("the event budget ran out")));
 }

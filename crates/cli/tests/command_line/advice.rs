@@ -70,7 +70,7 @@ fn min_replicas_is_advised_against_a_partition_but_not_against_a_pause() {
 fn advice_saves_the_data_set_and_a_rollout_that_does_not_finish_is_no_help() {
     let rollout = r#"timeline=[{ "at": "1s", "rollout": ["n1", "n4"], "away": "15s" }]"#;
     let advice = |end: &[&str]| confirmed_advice(crate::bulk::SCENARIO, &[&["--set", rollout], end].concat());
-    assert!(advice(&[])[0].contains(&"timeline.rollout-1.ready=synced until=120s".to_owned()));
+    assert!(advice(&[])[0].contains(&"timeline.rollout-1.ready=synced".to_owned()));
     assert!(advice(&["--until", "40s"])[1].contains(&"timeline.rollout-1.ready=synced".to_owned()));
 }
 

@@ -72,7 +72,7 @@ fn the_report_says_which_fault_how_and_how_that_was_tested() {
 fn a_run_that_passes_or_is_quiet_makes_no_experiments() {
     let mut scenario = with_timeline(json!([{ "at": "5s", "crash": "n1", "for": "100ms" }]));
     assert_eq!(harms(&scenario.to_string(), &["-q"]).len(), 0);
-    scenario["expect"] = json!([]);
+    (scenario["expect"], scenario["accept"]) = (json!([]), json!(["lost-data"]));
     assert_eq!(harms(&scenario.to_string(), &[]).len(), 0);
 }
 

@@ -64,10 +64,9 @@ fn an_operation_with_a_wrong_command_line_has_tested_nothing() {
 fn a_replica_that_its_master_keeps_refusing_does_not_pass() {
     let restart = json!([{ "at": "1s", "stop": "n4", "for": "1s" }]);
     let password = ["--set", "requirepass=pw", "--set", "until=5s"];
-    let plain = scenario(restart.clone(), json!([]));
-    assert!(ends_with(5, &plain, &password).stdout.contains("the syncs of n4 keep failing"));
+    let plain = scenario(restart, json!([]));
+    assert!(ends_with(3, &plain, &password).stdout.contains("still refuses it with `NOAUTH"));
     ends_with(0, &plain, &[&password[..], &["--set", "masterauth=pw"]].concat());
-    ends_with(0, &scenario(restart, json!([{ "event": "sync-aborted" }])), &password);
 }
 
 #[test]

@@ -105,7 +105,7 @@ fn sweeps_and_comparisons_count_lost_keys_also_from_stored_results() {
     for swept in [first, rcsim(&["explore", "--resume", path(&sweep)])] {
         assert_says(&swept, "lost 2,000,000 keys (2GB) of the data set, in 2 of 2 runs");
         let options = format!("--seeds 8 --vary appendonly=no,yes --out {}", path(&comparison));
-        let compared = call("compare", &[WIPE, READER], &options);
+        let compared = call("compare", &[WIPE, READER, r#"accept=["lost-data"]"#], &options);
         for part in ["best appendonly=yes", "no loses more of the data set", "1,000,000 keys (1GB)"] {
             assert_says(&compared, part);
         }
@@ -194,7 +194,9 @@ fn a_refused_write_of_a_client_does_not_hide_the_loss_of_its_key() {
             { "at": "1s", "sh": "for i in 0 1 2; do redis-cli -c -h n1 set c:$i 1; done" },
             { "at": "3s", "crash": "masters", "for": "500ms" },
         ],
+        // Later the client would write its keys again.
         "until": "5s",
+        "end": "until",
     });
     assert_says(&rcsim_reading(&scenario.to_string(), &["run", "-", "-q"]), "lost 3 keys of the data set");
 }

@@ -73,6 +73,7 @@ mod files;
 #[path = "../../../../tests/golden/compare.rs"]
 mod golden_file;
 mod grading;
+mod harms;
 mod judging;
 mod known_differences;
 mod learning;

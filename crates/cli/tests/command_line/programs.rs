@@ -220,7 +220,8 @@ def ask(node, request):
     return s
 ask(1, "PING"); time.sleep(0.5)"#;
     std::fs::write(folder.join("app.py"), format!("{head}\n{code}\n")).unwrap();
-    bash(folder, &format!("rcsim {command} my.json --set timeline.app.background=true {APP}"), 0)
+    let changes = r#"--set timeline.app.background=true --set 'accept=["lost-data"]'"#;
+    bash(folder, &format!("rcsim {command} my.json {changes} {APP}"), 0)
 }
 
 const BRIEF_FAULTS: &str =

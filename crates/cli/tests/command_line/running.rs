@@ -18,7 +18,7 @@ const CRASH: &str = r#"{
 }"#;
 
 /// The keys of the JSON object, in order, because scripts depend on them.
-const KEYS: [&str; 28] = [
+const KEYS: [&str; 29] = [
     "format",
     "scenario",
     "seed",
@@ -43,6 +43,7 @@ const KEYS: [&str; 28] = [
     "nodes",
     "expectations",
     "ending",
+    "harms",
     "verdict_text",
     "invariants",
     "attributions",

@@ -237,7 +237,7 @@ fn an_earlier_promotion_does_not_hide_a_master_that_was_not_replaced() {
 #[cfg(unix)]
 fn a_pass_says_that_the_cluster_served_nothing() {
     let folder = crate::binary::empty_folder("served-nothing");
-    let nameless = r#""cluster": { "settings": { "cluster-preferred-endpoint-type": "hostname" } }, "clients": [{ "name": "c", "rate": "10/s" }]"#;
+    let nameless = r#""cluster": { "settings": { "cluster-preferred-endpoint-type": "hostname" } }, "clients": [{ "name": "c", "rate": "10/s" }], "accept": ["failing-client"]"#;
     let unformed = r#""cluster": { "formed": false }, "expect": [{ "never": "promoted" }]"#;
     for (keys, warning) in
         [(nameless, "warning: no request was served"), (unformed, "warning: no slot was ever served")]

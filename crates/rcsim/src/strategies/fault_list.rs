@@ -1,5 +1,6 @@
 //! The generated faults of a case, and their simpler variants.
 
+use rcsim_observe::RunHarm;
 use rcsim_protocol::SharedSort;
 use rcsim_scenario::{Action, Entry, Scenario, Span, When, restart_after};
 
@@ -59,6 +60,10 @@ impl FaultList {
         timed.shared_sort_by_key(|(at_ms, _)| *at_ms);
         for (at_ms, action) in timed {
             scenario.timeline.push(entry_in(&scenario, When::At(Span::from_millis(at_ms)), action));
+        }
+        // The user has asked for a reshard that is interrupted, and nobody repairs it.
+        if self.faults.iter().any(Fault::interrupts_a_migration) {
+            scenario.accept.push(RunHarm::OpenSlot.name().to_owned());
         }
         if scenario.until.as_millis() < self.until_ms {
             scenario.until = Span::from_millis(self.until_ms);

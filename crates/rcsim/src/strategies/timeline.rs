@@ -148,7 +148,8 @@ pub fn rolling_upgrades(
 
 /// `redis-cli --cluster reshard` moves 1,000 slots between two masters. As soon as it has moved its first keys, a fault of one
 /// of these families hits the source or the target, and outlasts a failover. [`Family::Failover`] is a manual failover
-/// there. The cluster needs a client that writes, and nobody repairs the reshard afterwards.
+/// there. The cluster needs a client that writes. Nobody repairs the reshard afterwards, so the cases accept the harm
+/// `open-slot`.
 ///
 /// # Panics
 /// If `families` is empty.

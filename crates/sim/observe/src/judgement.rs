@@ -1,6 +1,7 @@
 //! The invariants that a run did not judge, and the causes of the violations that do not count.
 
 use crate::binaries::Unjudged;
+use crate::harm::RunHarm;
 use crate::outcome::{Doubt, Examined};
 use crate::record::{Place, Record};
 
@@ -15,9 +16,16 @@ pub struct Judgement {
     pub attributions: Vec<Attribution>,
     /// The reasons why the run cannot pass even if no finding counts.
     pub doubts: Vec<Doubt>,
+    /// The harms that do not count because the scenario lists them under `accept`, or is a search for unknown bugs.
+    pub accepted: Vec<RunHarm>,
 }
 
 impl Judgement {
+    /// The harms that count.
+    pub fn harms(&self) -> impl Iterator<Item = &RunHarm> {
+        self.doubts.iter().filter_map(|doubt| if let Doubt::Harm(harm) = doubt { Some(harm) } else { None })
+    }
+
     /// The reason why this invariant was not judged; `None` if it was.
     pub fn why_unjudged(&self, id: &str) -> Option<&str> {
         self.unjudged.iter().find(|it| it.id == id).map(|it| it.reason.as_str())

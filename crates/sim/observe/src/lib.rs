@@ -58,6 +58,7 @@ pub mod event;
 pub mod fault_ledger;
 pub mod finding;
 pub mod fsync;
+pub mod harm;
 pub mod history;
 pub mod impact;
 pub mod invariant_guide;
@@ -91,6 +92,7 @@ pub use event::{Event, EventKind, MovedSlots, event_names};
 pub use fault_ledger::{Direction, FaultExecution, FaultLedger, PartOf, StepKind};
 pub use finding::{ExpectationPosition, Finding, FindingFacts, FindingKind, Shortfall};
 pub use fsync::{Fsync, FsyncCaller};
+pub use harm::RunHarm;
 pub use history::{
     CONSUMER_GROUP, FieldWrite, Operation, OperationKind, OperationOutcome, Part, StreamEntry,
 };

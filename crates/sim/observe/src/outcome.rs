@@ -3,6 +3,7 @@
 use std::num::NonZeroU64;
 
 use crate::assumption::AssumedValue;
+use crate::harm::RunHarm;
 use crate::record::Place;
 
 /// What a run says about an expectation.
@@ -131,19 +132,14 @@ pub enum Doubt {
         /// How long its slots were down, in ns.
         down_ns: u64,
     },
-    /// `redis-cli --cluster` failed before anything else had happened, so its operation was never tested. This is the index
-    /// in [`Impact::failed_operations`](crate::Impact::failed_operations).
-    FailedOperator(usize),
-    /// This replica has tried to sync again and again, and still has no link to its master, which is running.
-    NeverSynced(Place),
     /// No cluster was formed, or a program that had to form one is stuck.
     NoCluster,
     /// The faults have missed the user's programs.
     UntestedPrograms,
     /// An expectation had nothing to check, or was cut short.
     OpenExpectation,
-    /// The run leaves an outage that the scenario does not expect.
-    LastingOutage(LastingOutage),
+    /// The run has a harm that the scenario neither expects nor accepts.
+    Harm(RunHarm),
     /// The run fails with another plausible value for something that the scenario does not give.
     Assumption(AssumedValue),
 }

@@ -83,6 +83,7 @@ fn judged(mut run: Summary, unjudged: Vec<Unjudged>, attributions: Vec<Attributi
         finding.attribution = attributions.iter().find(|it| it.invariant == finding.id).cloned();
     }
     run.judgement = Judgement {
+        accepted: Vec::new(),
         invariants: ["S1", "S3", "L1"].map(|id| (id, Some(Examined::one(Subject::Events)))).into(),
         unjudged,
         attributions,

@@ -61,6 +61,7 @@ pub fn to_json(summary: &Summary, binaries: &BinaryReport, wall_ms: f64) -> Valu
         "nodes": each(summary.nodes.iter().map(node).collect()),
         "expectations": each(summary.expectations.iter().map(expectation).collect()),
         "ending": ending(summary),
+        "harms": crate::verdict::harms::to_json(summary),
         "verdict_text": VerdictText::of(summary).with_binaries(binaries).sentence(),
         "invariants": outcomes_json(summary),
         "attributions": attributions_json(summary),

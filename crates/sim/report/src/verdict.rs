@@ -6,6 +6,7 @@
 
 mod doubts;
 mod expectations;
+pub(crate) mod harms;
 mod idle_faults;
 mod membership;
 mod violations;
@@ -22,6 +23,7 @@ use crate::paint::Style;
 use crate::sentence::zone_risk;
 use crate::unjudged::{UnjudgedGroup, id_ranges};
 pub use expectations::shortfalls;
+pub use harms::{accept_line, names_to_accept};
 pub use membership::Membership;
 pub use violations::finding_in_words;
 pub(crate) use violations::known_weaknesses;
@@ -88,6 +90,7 @@ impl VerdictText {
         concerns.extend(ending.clause);
         concerns.extend(membership.clauses(&run.names));
         concerns.extend(zones_at_risk(run));
+        concerns.extend(harms::accepted(run));
         let (mut unjudged, why_unjudged) = unjudged(run);
         let mut steps = Vec::from_iter(idle_faults::next_step(&idle, run.verdict));
         let mut explain_steps = Vec::new();
@@ -115,6 +118,9 @@ impl VerdictText {
         }
         let mut reasons = reasons(run, &idle);
         concerns.retain(|concern| !reasons.contains(concern));
+        if harms::names_every_lost_write(run) && run.verdict == Verdict::Vacuous {
+            concerns.retain(|concern| Some(concern) != lost_writes(run).as_ref());
+        }
         if reasons.is_empty() && (unjudged.is_empty() || lacks_cluster(run)) {
             // A run without a cluster is vacuous for the reason that its ending names.
             reasons.extend(concerns.pop());
@@ -195,14 +201,16 @@ impl VerdictText {
         if self.verdict != Verdict::Passed {
             return self.reason.clone();
         }
-        let mut harms = Vec::from_iter(crate::answer::lost_data_clause(run.impact.lost_data()));
-        harms.extend(lost_writes_in_words(run.losses.len() as u64));
-        harms.extend(remarks(run).headline);
-        let is_unexpected = !harms.is_empty() && run.expectations.is_empty();
+        let mut costs = Vec::from_iter(crate::answer::lost_data_clause(run.impact.lost_data()));
+        costs.extend(lost_writes_in_words(run.losses.len() as u64));
+        costs.extend(remarks(run).headline);
+        let is_unexpected =
+            !costs.is_empty() && run.judgement().accepted.is_empty() && run.expectations.is_empty();
         let lack = if is_unexpected { "; the scenario has no expectations" } else { "" };
-        let but = despite(harms, !run.judgement().unjudged.is_empty());
+        let but = despite(costs, !run.judgement().unjudged.is_empty());
         let warnings = Vec::from_iter(Warning::all_of(run).into_iter().map(|it| it.text));
-        format!("{}{but}{lack}{}", self.reason, warning_suffix(&warnings))
+        let accepted = harms::accepted(run).map(|it| format!("; {it}")).unwrap_or_default();
+        format!("{}{but}{lack}{accepted}{}", self.reason, warning_suffix(&warnings))
     }
 
     /// The start of the line, which is coloured.

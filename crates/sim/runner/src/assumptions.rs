@@ -6,12 +6,12 @@
 mod table;
 
 use rcsim_observe::assumption::{AssumedValue, EndFailure, RerunFigures, TestedAssumption, TriedEnd};
-use rcsim_observe::{Doubt, Finding, Summary, Verdict};
-use rcsim_scenario::{Budget, RunEnd, Scenario, Span};
+use rcsim_observe::{Doubt, Finding, RunHarm, Summary, Verdict};
+use rcsim_scenario::{Budget, RunEnd, Scenario};
 use rcsim_world::Servers;
 
 use crate::options::{Keep, Options};
-use crate::run::run_to_end_of_rollouts;
+use crate::run::run_with_servers;
 use crate::verdict::{excuse, gravity, verdict};
 use table::{ASSUMPTIONS, End};
 
@@ -79,13 +79,10 @@ impl Reruns<'_> {
             overrides.push(("end".to_owned(), RunEnd::Judged.word().to_owned()));
         }
         let first = self.changed(&overrides).and_then(|changed| Ok((self.run(&changed, 0)?, changed)));
-        let ((run, period_ns), changed) = match first {
+        let (run, changed) = match first {
             Ok(first) => first,
             Err(why) => return TriedEnd { words, overrides, figures: Err(why), failure: None },
         };
-        if period_ns > changed.until.as_nanos() && self.options.until_ns.is_none() {
-            overrides.push(("until".to_owned(), Span::from_nanos(period_ns).to_string()));
-        }
         let failure = self.failure(&run).map(|happened| self.confirm(&changed, happened));
         let figures = match run.verdict {
             Verdict::Unknown if failure.is_none() => Err("that run was too long"),
@@ -107,8 +104,8 @@ impl Reruns<'_> {
             .map_err(|_| "this cluster cannot start with that value")
     }
 
-    /// A run with a seed that is `step` after the original's, and the time at which its clients were to stop, in ns.
-    fn run(&self, scenario: &Scenario, step: u64) -> Result<(Summary, u64), &'static str> {
+    /// A run with a seed that is `step` after the original's.
+    fn run(&self, scenario: &Scenario, step: u64) -> Result<Summary, &'static str> {
         let options = Options {
             keep: Keep::Nothing,
             until_ns: self.options.until_ns,
@@ -117,11 +114,11 @@ impl Reruns<'_> {
         };
         let events = self.original.events.saturating_mul(EVENT_FACTOR).saturating_add(SPARE_EVENTS);
         let scenario = Scenario { budget: Some(Budget { events }), ..scenario.clone() };
-        let result = run_to_end_of_rollouts(&scenario, &options, self.servers, self.go_on);
+        let result = run_with_servers(&scenario, &options, self.servers, self.go_on, &mut ());
         if !(self.go_on)() {
             return Err("that run was interrupted");
         }
-        result.map_err(|_| "the server binaries could not run it")
+        result.map(|(run, _)| run).map_err(|_| "the server binaries could not run it")
     }
 
     /// How a rerun has failed, as a clause; `None` if it has not.
@@ -137,21 +134,18 @@ impl Reruns<'_> {
                 }
             });
         }
-        // A rollout may just need still more time for its data.
-        let is_down =
-            self.value != AssumedValue::Data && run.verdict == Verdict::Vacuous && has_lasting_outage(run);
-        is_down.then(|| "slots stayed down".to_owned())
+        has_lasting_outage(run).then(|| "slots stayed down".to_owned())
     }
 
     fn confirm(&self, changed: &Scenario, happened: String) -> EndFailure {
         let mut failure = EndFailure { happened, seeds: 1, failed_seeds: 1, is_confirmed: false };
         let mut confirming = 0;
         for step in 1..=MOST_FURTHER_SEEDS {
-            let Ok((run, _)) = self.run(changed, step) else { break };
+            let Ok(run) = self.run(changed, step) else { break };
             failure.seeds += 1;
             if self.failure(&run).is_some() {
                 failure.failed_seeds += 1;
-                let passes = self.run(self.plan, step).is_ok_and(|(run, _)| self.failure(&run).is_none());
+                let passes = self.run(self.plan, step).is_ok_and(|run| self.failure(&run).is_none());
                 confirming += u64::from(passes);
             }
             failure.is_confirmed = confirming >= CONFIRMING_SEEDS;
@@ -166,7 +160,7 @@ impl Reruns<'_> {
 }
 
 fn has_lasting_outage(run: &Summary) -> bool {
-    run.judgement.doubts.iter().any(|doubt| matches!(doubt, Doubt::LastingOutage(_)))
+    run.judgement.harms().any(|harm| matches!(harm, RunHarm::Outage(_)))
 }
 
 fn figures(run: &Summary) -> RerunFigures {

@@ -14,6 +14,7 @@ mod downtime;
 mod elections;
 mod end_state;
 mod faults;
+mod members;
 mod operations;
 mod requests;
 mod service_log;
@@ -22,7 +23,7 @@ use rcsim_check::{LostKeys, SlotService};
 use rcsim_observe::impact::{Downtime, Evictions, Impact, KeyCount, OpenSlot, Refusals, Requests};
 use rcsim_observe::summary::Failover;
 use rcsim_observe::{
-    ClientFailure, Event, EventKind, Fact, FaultLedger, Loss, Observable, Place, Record, WorldView,
+    ClientFailure, Event, EventKind, Fact, FaultLedger, Loss, Observable, Place, Record, RunHarm, WorldView,
 };
 use rcsim_protocol::{NodeFlags, NodeIx, Offset, Slot, SlotSet};
 use rcsim_scenario::{DataSpec, Entry, Scenario};
@@ -32,6 +33,7 @@ use crate::judge::Judge;
 use elections::ElectionLog;
 pub(crate) use end_state::open_slots;
 use faults::{Costs, FaultLog};
+use members::MemberLog;
 use operations::OperationLog;
 use requests::RequestLog;
 use service_log::ServiceLog;
@@ -42,6 +44,7 @@ pub(crate) struct ImpactMeter {
     service: ServiceLog,
     faults: FaultLog,
     operations: OperationLog,
+    members: MemberLog,
     elections: ElectionLog,
     evictions: Option<Evictions>,
     fullest_sync_percent: u64,
@@ -64,13 +67,18 @@ pub(crate) struct Results<'a> {
 impl ImpactMeter {
     /// Starts at time 0.
     pub(crate) fn new(service: &SlotService, view: At<'_>) -> ImpactMeter {
-        ImpactMeter { service: ServiceLog::new(service, view), ..ImpactMeter::default() }
+        ImpactMeter {
+            service: ServiceLog::new(service, view),
+            members: MemberLog::new(&view),
+            ..ImpactMeter::default()
+        }
     }
 
     /// Handles a record; `view` is the world after it.
     pub(crate) fn observe(&mut self, record: &Record, timeline: &[Entry], at: At<'_>) {
         let view = &at;
         if let Some(place) = record.place {
+            self.members.note(place, &record.event);
             match &record.event {
                 Event::Exited { .. } | Event::Crashed | Event::PoweredOff => {
                     self.faults.note_process_end(record.at_ns)
@@ -145,6 +153,16 @@ impl ImpactMeter {
             |place| view.refusals(place).last().is_none_or(|(_, refusals)| refusals.write.is_none());
         let offers = self.service.offers().filter(|(place, _)| accepts(*place));
         offers.fold(SlotSet::range(Slot::FIRST, Slot::LAST), |rest, (_, slots)| rest.without(&slots))
+    }
+
+    /// What is wrong with the nodes now.
+    pub(crate) fn harms_of_nodes(&self, view: &dyn WorldView) -> Vec<RunHarm> {
+        self.members.harms(view)
+    }
+
+    /// When the clients stopped, in ns; `None` while they run.
+    pub(crate) fn clients_stopped_ns(&self) -> Option<u64> {
+        self.clients_stopped_ns
     }
 
     /// Notes that no requests are due from now on.

@@ -1,9 +1,11 @@
 //! Runs a scenario from its start to its end.
 //!
-//! The scenario's *period* ends at its `until`. If a fault is still active then, it is healed, and the period continues
-//! for as long as the invariants need to judge the recovery, and while a user's program runs.
-//! Unless the scenario or the options end the run there, it
-//! continues without clients and timeline until every invariant and every deadline has been judged.
+//! The scenario's *period* lasts at least until its `until`, and for as long as it takes to [run as written](period). If a
+//! fault without an end is still active then, it is healed, and the period continues for as long as the invariants need to
+//! judge the recovery, and while a user's program runs. Unless the scenario or the options end the run there, it continues
+//! without clients and timeline until every invariant and every deadline has been judged.
+
+mod period;
 
 use rcsim_observe::binaries::BinaryReport;
 use rcsim_observe::summary::{Summary, Verdict};
@@ -25,9 +27,6 @@ const LONGEST_RECOVERY_NS: u64 = 3_600 * SECOND_NS;
 
 /// How long a run waits after its period for a program to end, or for a node to correct its address.
 const LONGEST_DISTURBANCE_NS: u64 = 60 * SECOND_NS;
-
-/// How long a rerun waits for each step of a rollout, beyond the scenario's `until`.
-const LONGEST_ROLLOUT_STEP_NS: u64 = 300 * SECOND_NS;
 
 /// Number of events between two calls of `go_on`. With much data or many nodes, an event can take milliseconds.
 pub(crate) const ASK_EVERY: u64 = 32;
@@ -171,26 +170,6 @@ pub fn run_with_repairs(
     Ok((summary, binaries))
 }
 
-/// Like [`run_with_servers`], but the clients and the timeline go on after `until` while a rollout needs that. Also returns
-/// the time at which they were to stop, in ns.
-pub(crate) fn run_to_end_of_rollouts(
-    scenario: &Scenario,
-    options: &Options,
-    servers: &Servers,
-    go_on: &dyn Fn() -> bool,
-) -> Result<(Summary, u64), ServerError> {
-    let run = JudgedRun::of_scenario(scenario, options, servers, &mut ())?;
-    let budget = scenario.budget.map_or(EVENT_BUDGET, |budget| budget.events);
-    let mut observer = ();
-    let mut driver = Driver::new(run, budget, servers, go_on, &mut observer);
-    driver.rollout_patience_ns = scenario.rollout_marks().count() as u64 * LONGEST_ROLLOUT_STEP_NS;
-    let is_complete = driver.complete(options.until_ns);
-    check_servers(driver.run.world())?;
-    driver.run.abandon_commands(&mut ());
-    shorten_final_checks(&mut driver.run, is_complete, go_on);
-    Ok((finish(&mut driver.run, is_complete)?.0, driver.period_ns))
-}
-
 /// Continues a run that has begun, to its end or to `until_ns`. `budget` is the greatest number of events since its start.
 pub(crate) fn run_to_end(
     run: JudgedRun,
@@ -205,15 +184,6 @@ pub(crate) fn run_to_end(
     driver.run.abandon_commands(&mut ());
     shorten_final_checks(&mut driver.run, is_complete, go_on);
     driver.run.finish()
-}
-
-/// Whether a rollout has not reached its end. An optional one may never begin.
-fn has_unfinished_rollout(run: &JudgedRun) -> bool {
-    let world = run.world();
-    world
-        .scenario()
-        .rollout_marks()
-        .any(|mark| mark.must_fire && world.has_entry_ended(&mark.id) == Some(false))
 }
 
 /// Returns the run at its end, and `false` if it is undecided.
@@ -268,10 +238,6 @@ struct Driver<'a> {
     go_on: &'a dyn Fn() -> bool,
     observer: &'a mut dyn Observer,
     watch: Option<Watch<'a>>,
-    /// How long the period may go on after its end, while a rollout is unfinished.
-    rollout_patience_ns: u64,
-    /// When the period has ended, before any final heal.
-    period_ns: u64,
 }
 
 impl<'a> Driver<'a> {
@@ -282,17 +248,7 @@ impl<'a> Driver<'a> {
         go_on: &'a dyn Fn() -> bool,
         observer: &'a mut dyn Observer,
     ) -> Driver<'a> {
-        Driver {
-            run,
-            budget,
-            servers,
-            has_passed_breakpoint: false,
-            go_on,
-            observer,
-            watch: None,
-            rollout_patience_ns: 0,
-            period_ns: 0,
-        }
+        Driver { run, budget, servers, has_passed_breakpoint: false, go_on, observer, watch: None }
     }
 
     /// Executes the run to its end, or to `until_ns`. Returns `false` if it is undecided.
@@ -324,8 +280,10 @@ impl<'a> Driver<'a> {
             }
         };
         self.advance(until_ns)?;
-        self.advance_while(until_ns.saturating_add(self.rollout_patience_ns), has_unfinished_rollout)?;
-        self.period_ns = self.run.now_ns();
+        // Nobody has written the end of a generated scenario.
+        if end == RunEnd::Judged && !self.run.world().scenario().is_generated() {
+            self.extend_period()?;
+        }
         if self.run.heal_all_faults(self.observer) { self.await_recovery() } else { Ok(()) }
     }
 
@@ -369,7 +327,7 @@ impl<'a> Driver<'a> {
     }
 
     /// Advances by seconds while a condition holds, at most to `limit_ns`.
-    fn advance_while(&mut self, limit_ns: u64, holds: fn(&JudgedRun) -> bool) -> Result<(), Abort> {
+    fn advance_while(&mut self, limit_ns: u64, holds: impl Fn(&JudgedRun) -> bool) -> Result<(), Abort> {
         while self.run.now_ns() < limit_ns && holds(&self.run) {
             self.advance(limit_ns.min(self.run.now_ns() + SECOND_NS))?;
         }

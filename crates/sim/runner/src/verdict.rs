@@ -1,19 +1,21 @@
 //! The rules of the verdict: which findings count, and when a run without a failure has not earned a pass.
 
 mod doubts;
+mod harms;
 #[cfg(test)]
 mod invariance;
-mod lasting_harm;
 #[cfg(test)]
 mod properties;
 
 use rcsim_observe::summary::{Summary, Verdict};
-use rcsim_observe::{Doubt, Finding, FindingKind};
+use rcsim_observe::{Doubt, Finding, FindingKind, LastingOutage};
 use rcsim_scenario::{Expectation, Scenario};
+use rcsim_world::World;
 
+use crate::expectations::ExpectationResults;
+use crate::impact::ImpactMeter;
 use crate::options::{KnownWeaknesses, Options};
-pub(crate) use doubts::doubts;
-pub(crate) use lasting_harm::{lasting_outage, mark_lasting_findings};
+pub(crate) use harms::{CLIENT_GRACE_NS, lasting_outage, mark_lasting_findings};
 
 /// Why a finding is reported but does not count.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -39,7 +41,7 @@ fn is_expected(scenario: &Scenario, finding: &Finding) -> bool {
     let named = |name: &String| *name == finding.id || Some(name.as_str()) == finding.known_as;
     let expected = |expectation: &Expectation| matches!(expectation, Expectation::Finding(id) if named(id));
     finding.kind != FindingKind::Expectation
-        && (scenario.known_weaknesses.iter().any(named) || scenario.expect.iter().any(expected))
+        && (scenario.accept.iter().any(named) || scenario.expect.iter().any(expected))
 }
 
 /// Makes a run inconclusive if it would pass although an invariant was not judged.
@@ -47,6 +49,23 @@ pub fn require_judged(summary: &mut Summary) {
     if !summary.judgement().unjudged.is_empty() {
         summary.verdict = summary.verdict.max(Verdict::Vacuous);
     }
+}
+
+/// Gives a finished run its doubts and its verdict. `expected` is `None` if the user's code has driven the run, and then there
+/// are no harms.
+pub(crate) fn decide(
+    run: &mut Summary,
+    world: &World,
+    options: &Options,
+    meter: &ImpactMeter,
+    outage: Option<LastingOutage>,
+    expected: Option<&ExpectationResults>,
+) {
+    run.judgement.doubts = doubts::doubts(run, world, options, expected);
+    if let Some(expected) = expected {
+        harms::add_harms(run, world, options, meter, outage, expected.expects_outage);
+    }
+    run.verdict = verdict(world.scenario(), options, &run.findings, &run.judgement.doubts);
 }
 
 /// The verdict of any run, whoever drives it: that of its gravest finding that counts, and no pass if a doubt is left.

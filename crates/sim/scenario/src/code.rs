@@ -79,7 +79,7 @@ codes! {
         "The time limit of an `eventually` starts when the last fault ends (or the fault that `of` \
          names), so that fault must end before the run does.";
     BOUND_AFTER_END = "RC0303", "a time limit that ends after the run",
-        "The run would end before the expectation can be checked. Set a later `until`.";
+        "With this `end`, the run would stop before the expectation can be checked. Set a later `until`, or leave out `end`.";
     ENDS_FIRST = "RC0304", "a range that ends before it begins",
         "In a pair of times or sizes, the smaller value comes first.";
     OVERLAP = "RC0401", "groups that overlap",

@@ -137,8 +137,11 @@ object! {
         pub seed: Option<u64> = optional("seed", r#""0x51ed270b""#).of(ValueKind::Seed),
         /// Whether cluster bus messages are encoded to bytes.
         pub wire: Wire = with_default("wire", r#""fast""#, r#""checked""#),
-        /// Those that do not fail the run even with `--known-weaknesses fail`, each by its ID or the name of its
-        /// finding.
+        /// The [harms](../reference/exit-codes.md#what-a-pass-means) and known weaknesses that do not keep the run from
+        /// passing, even with `--known-weaknesses fail`. A weakness is named by its ID or by its finding.
+        pub accept: Vec<String> =
+            with_default("accept", "[]", r#"["lost-data", "EL-05"]"#).of(ValueKind::List(0, &ValueKind::Weakness)),
+        /// The older spelling of `accept`. rcsim moves its names there.
         pub known_weaknesses: Vec<String> =
             with_default("known-weaknesses", "[]", r#"["EL-05"]"#).of(ValueKind::List(0, &ValueKind::Weakness)),
         /// A limit on the work that the run may take.
@@ -157,8 +160,8 @@ object! {
         pub included_bugs: Vec<String> = optional("include-bugs", r#"["silent-bitfield"]"#),
         /// Makes the scenario an exercise for the lab and `rcsim grade`. It does not affect the run.
         pub exercise: Option<Exercise> = optional("exercise", r#"{ "settings": ["cluster-node-timeout"] }"#),
-        /// Marks a search for unknown bugs, such as a scenario that rcsim has generated as a whole. It may end in an outage,
-        /// also because of a known weakness, and rcsim does not test its assumptions.
+        /// Marks a search for unknown bugs, such as a scenario that rcsim has generated as a whole. It accepts every harm
+        /// and known weakness, and rcsim does not test its assumptions.
         pub generated: bool = with_default("generated", "false", "true"),
         /// The Rust test whose hooks change the election in this case. Only that test can run it.
         pub hooks_of_test: Option<String> = optional("hooks-of-test", r#""a_shorter_delay""#),

@@ -40,6 +40,13 @@ pub(crate) fn apply(root: &mut TreeNode, files: Option<&dyn ScenarioFiles>, diag
             return;
         }
     };
+    if locks_replicas_out(&file, cluster) {
+        let message =
+            format!("no replica can sync with {path}, because its masterauth differs from its requirepass");
+        let error = diagnostics.error(code::BAD_CONF, key.place, message).at(&key.pointer);
+        error.help("correct the file; if the servers get masterauth in another way, put \"masterauth\": \"\" into \"settings\"");
+        return;
+    }
     let taken = choose(&mut file, root, version, path);
     for (message, help) in file.warnings {
         diagnostics.warning(code::NO_EFFECT, key.place, message).at(&key.pointer).help(help);
@@ -53,6 +60,16 @@ pub(crate) fn apply(root: &mut TreeNode, files: Option<&dyn ScenarioFiles>, diag
         let value = TreeNode { place: key.place, pointer: format!("{}/{name}", settings.pointer), data };
         fields.push(Field { key: name.to_owned(), key_place: key.place, value });
     }
+}
+
+/// The passwords are left out, so the simulated replicas would sync although the real ones cannot. With ACL users, the file
+/// alone does not show whether they can.
+fn locks_replicas_out(file: &Configuration, cluster: &TreeNode) -> bool {
+    let Settings { requirepass, masterauth, masteruser, aclfile, user, .. } = &file.settings;
+    let has_users = !masteruser.is_empty() || !aclfile.is_empty() || !user.0.is_empty();
+    let has_replicas = cluster.get("replicas").and_then(TreeNode::number).is_none_or(|count| count != "0");
+    let is_overridden = ["masterauth", "primaryauth"].iter().any(|name| !texts_of(name, cluster).is_empty());
+    requirepass != masterauth && has_replicas && !has_users && !is_overridden
 }
 
 /// Returns the settings to add, and warns of the others.

@@ -170,7 +170,7 @@ fn kind_text(kind: &ValueKind) -> String {
         ValueKind::Event => "event name".to_owned(),
         ValueKind::Reason => "reason".to_owned(),
         ValueKind::Finding => "finding name".to_owned(),
-        ValueKind::Weakness => "weakness or finding name".to_owned(),
+        ValueKind::Weakness => "harm, weakness or finding name".to_owned(),
         ValueKind::Safeguard => "safeguard names".to_owned(),
         ValueKind::Target(_) => "[target](../reference/scenarios/scenario-format.md#targets)".to_owned(),
         ValueKind::Messages => "bus message type, or a list of them".to_owned(),

@@ -5,7 +5,10 @@ use std::collections::BTreeMap;
 use crate::code;
 use crate::diagnostic::Diagnostics;
 use crate::limits::MOST_ROUNDS;
-use crate::model::{Action, ActionKind, Anchor, Edge, Entry, FaultRef, Nemesis, NemesisFault, Span, When};
+use crate::model::{
+    Action, ActionKind, Anchor, Edge, Entry, FaultRef, Nemesis, NemesisFault, RunEnd, Scenario, Span,
+    StepKind, When,
+};
 use crate::read::{Bound, Placed};
 use crate::source::TreeNode;
 
@@ -13,11 +16,11 @@ use crate::source::TreeNode;
 pub(crate) fn check(
     entries: &[Placed],
     bounds: &[Bound],
-    nemesis: Option<&Nemesis>,
+    scenario: &Scenario,
     until: Option<Span>,
     diagnostics: &mut Diagnostics,
 ) {
-    let mut timing = Timing::new(entries, nemesis, until.unwrap_or(Span::ZERO), diagnostics);
+    let mut timing = Timing::new(entries, scenario, until.unwrap_or(Span::ZERO), diagnostics);
     // An entry with an error may be the one that a reference point means.
     if entries.iter().all(|placed| placed.entry.is_some()) {
         bounds.iter().for_each(|bound| timing.check_anchor(bound));
@@ -46,6 +49,8 @@ struct Timing<'t> {
     entries: &'t [Placed],
     nemesis: Option<&'t Nemesis>,
     diagnostics: &'t mut Diagnostics,
+    /// Whether the run continues after `until` for as long as its faults and its time limits need.
+    is_extended: bool,
     /// Whether some entry waits for something instead of a time.
     has_trigger: bool,
     /// For each entry, whether it was already reported as endless.
@@ -69,7 +74,7 @@ struct Endings {
 impl<'t> Timing<'t> {
     fn new(
         entries: &'t [Placed],
-        nemesis: Option<&'t Nemesis>,
+        scenario: &'t Scenario,
         until: Span,
         diagnostics: &'t mut Diagnostics,
     ) -> Timing<'t> {
@@ -95,13 +100,28 @@ impl<'t> Timing<'t> {
         let blamed = vec![false; entries.len()];
         let latest_by_name = BTreeMap::new();
         let has_trigger = valid().any(|(_, entry)| last_time(&entry.when, until) == EntryTime::Open);
-        Timing { entries, nemesis, diagnostics, has_trigger, blamed, by_name, endings, latest_by_name }
+        let nemesis = scenario.nemesis.as_ref();
+        let is_extended = scenario.end() == RunEnd::Judged;
+        Timing {
+            entries,
+            nemesis,
+            diagnostics,
+            is_extended,
+            has_trigger,
+            blamed,
+            by_name,
+            endings,
+            latest_by_name,
+        }
     }
 
     // ---- entries ------------------------------------------------------------------------------------------
 
     fn check_entry(&mut self, placed: &Placed, until: Span) {
         let Some(entry) = &placed.entry else { return };
+        if self.is_extended && entry.parent_for(StepKind::Restart).is_some() {
+            return;
+        }
         match &entry.when {
             When::At(at) => self.check_before_end(&placed.node, "at", *at, until),
             When::On { after, .. }
@@ -195,7 +215,9 @@ impl<'t> Timing<'t> {
                 if self.has_trigger { None } else { latest.map(|latest| latest.max(drawn)) }
             }
         };
-        if let Some(latest) = latest.filter(|latest| latest.saturating_add(bound.within) > until) {
+        if let Some(latest) = latest.filter(|latest| latest.saturating_add(bound.within) > until)
+            && !self.is_extended
+        {
             self.too_late(bound, latest, until);
         }
     }
@@ -222,7 +244,9 @@ impl<'t> Timing<'t> {
         let mut latest = Some(Span::ZERO);
         for &index in indexes {
             latest = match self.moment(index, edge, until) {
-                EntryTime::At(time) if time <= until => latest.map(|latest| latest.max(time)),
+                EntryTime::At(time) if time <= until || self.is_extended => {
+                    latest.map(|latest| latest.max(time))
+                }
                 EntryTime::At(_) | EntryTime::Never => {
                     self.blame(index, bound, until);
                     None

@@ -15,6 +15,7 @@ use rcsim_report::checks::CheckSummary;
 use rcsim_report::human::joined;
 use rcsim_report::secrets::Secrets;
 use rcsim_report::table::{Align, table};
+use rcsim_report::verdict::accept_line;
 use rcsim_report::verdict::{despite, warning_suffix};
 use rcsim_report::{Interest, Paint, Plain, Style, answer, wrap};
 use rcsim_runner::{FinishedRun, Keep, Options, SearchBudget, Servers};
@@ -329,8 +330,18 @@ impl SweepReport<'_> {
         let width = self.about.width;
         let tally = &self.swept.tally;
         let line = wrap(&self.verdict_line().1, width, "    ");
-        [line, answer::lines(&[self.about.causes, &crate::answer::rows(tally)].concat(), width, self.paint)]
-            .concat()
+        let rows = [self.about.causes, &Vec::from_iter(self.harms()), &crate::answer::rows(tally)].concat();
+        [line, answer::lines(&rows, width, self.paint)].concat()
+    }
+
+    /// The seeds with each harm, and the line that accepts all harms.
+    fn harms(&self) -> Option<AnswerRow> {
+        let all = &self.swept.tally.to_accept;
+        let names = Vec::from_iter(all.keys().map(String::as_str));
+        let counts = Vec::from_iter(all.iter().map(|(name, runs)| format!("{name}: {}", often(*runs))));
+        let lines =
+            vec![counts.join("; "), format!("if you can live with them, add {}", accept_line(&names))];
+        (!all.is_empty()).then_some(AnswerRow { label: "harms", lines, style: Style::Down })
     }
 
     fn last_line(&self) -> String {

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use rcsim_observe::{BinaryReport, Finding, FindingKind, Shortfall, Summary, Verdict};
 use rcsim_report::failed_application::in_own_words;
 use rcsim_report::secrets::Secrets;
+use rcsim_report::verdict::names_to_accept;
 use rcsim_report::verdict::{Warning, WarningKind, doubts_in_words};
 use rcsim_runner::{Excuse, Options, excuse};
 use rcsim_scenario::Scenario;
@@ -51,6 +52,8 @@ pub struct SeedResult {
     pub warnings: BTreeSet<WarningKind>,
     /// Why it is inconclusive, unless a finding says that or only its records could.
     pub doubts: Option<String>,
+    /// The names of its harms, and of the weaknesses that have left one.
+    pub to_accept: Vec<String>,
     /// What the reruns for its assumptions have shown, one line for each.
     pub assumed: Vec<String>,
     /// In a gate, what this run and that of the base show.
@@ -131,6 +134,7 @@ impl SeedResult {
             warnings: Warning::all_of(run).iter().map(|it| it.kind).collect(),
             judgement: Some(SeedJudgement::of(run)),
             doubts: doubts_in_words(run).map(|text| Secrets::of(run).masked(&text)),
+            to_accept: names_to_accept(run).into_iter().map(str::to_owned).collect(),
             assumed: rcsim_report::answer::assumptions::lines(run),
             unjudged: Vec::new(),
             notes: Vec::new(),
@@ -180,6 +184,7 @@ impl SeedResult {
             warnings: BTreeSet::new(),
             judgement: None,
             doubts: None,
+            to_accept: Vec::new(),
             assumed: Vec::new(),
             unjudged: Vec::new(),
             notes: Vec::new(),
@@ -210,8 +215,12 @@ impl SeedResult {
         if let Some(doubts) = &self.doubts {
             line["doubts"] = doubts.as_str().into();
         }
-        for (key, texts) in [("unjudged", &self.unjudged), ("notes", &self.notes), ("assumed", &self.assumed)]
-        {
+        for (key, texts) in [
+            ("unjudged", &self.unjudged),
+            ("notes", &self.notes),
+            ("assumed", &self.assumed),
+            ("to_accept", &self.to_accept),
+        ] {
             if !texts.is_empty() {
                 line[key] = json!(texts);
             }
@@ -351,6 +360,7 @@ struct StoredSeedResult {
     notes: OrDefault<Vec<String>>,
     warnings: OrDefault<Vec<String>>,
     doubts: Option<String>,
+    to_accept: OrDefault<Vec<String>>,
     assumed: OrDefault<Vec<String>>,
     pair: Option<Box<Pair>>,
 }
@@ -373,6 +383,7 @@ impl TryFrom<StoredSeedResult> for SeedResult {
             notes: stored.notes.0,
             warnings: stored.warnings.0.iter().filter_map(|name| WarningKind::named(name)).collect(),
             doubts: stored.doubts,
+            to_accept: stored.to_accept.0,
             assumed: stored.assumed.0,
             pair: stored.pair,
         })

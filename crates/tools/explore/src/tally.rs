@@ -47,6 +47,8 @@ pub struct Tally {
     pub warnings: BTreeMap<WarningKind, Runs>,
     /// The smallest seed that says why it is inconclusive, with its reason.
     pub doubts: Option<(u64, String)>,
+    /// The runs with each harm, and with each weakness that has left one, by the name that `accept` takes.
+    pub to_accept: BTreeMap<String, Runs>,
     /// The smallest seed whose assumptions were tested, with the results.
     pub assumed: Option<(u64, Vec<String>)>,
     /// The lines of a patch that have run. The caller of the sweep adds this, because no single run knows it.
@@ -121,7 +123,11 @@ impl Tally {
         for kind in &outcome.warnings {
             self.warnings.entry(*kind).and_modify(|runs| runs.add(seed)).or_insert(Runs::one(seed));
         }
-        for (totals, texts) in [(&mut self.unjudged, &outcome.unjudged), (&mut self.notes, &outcome.notes)] {
+        for (totals, texts) in [
+            (&mut self.unjudged, &outcome.unjudged),
+            (&mut self.notes, &outcome.notes),
+            (&mut self.to_accept, &outcome.to_accept),
+        ] {
             for text in texts {
                 totals.entry(text.clone()).and_modify(|runs| runs.add(seed)).or_insert(Runs::one(seed));
             }

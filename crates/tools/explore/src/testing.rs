@@ -36,6 +36,7 @@ pub(crate) fn failing_outcome(seed: u64) -> SeedResult {
         fingerprint: format!("{seed:032x}"),
         sim_ns: 60_000_000_000,
         doubts: None,
+        to_accept: Vec::new(),
         assumed: Vec::new(),
         events: 4_000 + seed,
         damage: crate::damage::Damage { lost_writes: 600 * seed, is_down: seed == 3, ..Default::default() },

@@ -32,6 +32,10 @@ impl Fault {
         matches!(self.course, Course::AtElection(_) | Course::AtMigration)
     }
 
+    pub(in crate::strategies) fn interrupts_a_migration(&self) -> bool {
+        self.course == Course::AtMigration
+    }
+
     pub(in crate::strategies) fn waits_for_election(&self) -> bool {
         matches!(self.course, Course::AtElection(_))
     }

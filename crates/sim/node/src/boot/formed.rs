@@ -6,7 +6,7 @@
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
-use rcsim_protocol::{Epoch, NodeFlags, NodeId, NodeIx, Version};
+use rcsim_protocol::{Epoch, NodeFlags, NodeId, NodeIx, Settings, Version};
 
 use super::{LongRunning, effective_settings};
 use crate::cluster::formed::{FORMED_FOR_MS, FormedTable};
@@ -83,6 +83,11 @@ impl Node {
     /// Sets up an established replication link to my master, whose client address is `address`.
     pub fn boot_with_master_link_up(&mut self, address: SocketAddr) {
         self.data.start_with_master_link_up(address, self.clock());
+    }
+
+    /// Whether a replica with these settings can log in to this node.
+    pub fn admits_replica(&self, replica: &Settings) -> bool {
+        self.server.admits(&replica.masteruser, &replica.masterauth)
     }
 
     /// Adds a connected replica that is fully in sync. `remote` is its socket address, and `port` is its client port.

@@ -170,6 +170,16 @@ impl Server {
         self.config_file = file;
     }
 
+    /// Whether a replica can log in with this `masteruser` and `masterauth`. It gives up if its AUTH gets an error, as it
+    /// does from a server without a password (RP-9).
+    pub(crate) fn admits(&self, user: &str, password: &str) -> bool {
+        match (user, password) {
+            (_, "") => self.acl.needs_no_authentication(),
+            ("", _) => !self.acl.has_no_password() && self.acl.authenticates(b"default", password.as_bytes()),
+            _ => self.acl.authenticates(user.as_bytes(), password.as_bytes()),
+        }
+    }
+
     /// Loads the ACL file at startup, if `aclfile` is set. Users in redis.conf are then an error.
     pub(crate) fn load_acl_file_at_startup(&mut self, text: Option<&Vec<u8>>) {
         if !self.settings.aclfile.is_empty() {

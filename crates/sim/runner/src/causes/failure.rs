@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use rcsim_observe::impact::Downtime;
-use rcsim_observe::{Finding, FindingKind, Record, Summary, Verdict};
+use rcsim_observe::{Finding, FindingKind, Record, RunHarm, Summary, Verdict};
 use rcsim_protocol::SharedSort;
 use rcsim_scenario::{Count, EventFilter, Expectation, LostWrites, State, Target};
 
@@ -63,6 +63,9 @@ fn lasting_harms(run: FinishedRun<'_>) -> Vec<Harm> {
     let impact = &run.summary.impact;
     let open = impact.downtimes.last().filter(|it| !it.has_ended && run.summary.ending.has_served);
     let mut harms = Harm::of_lost_keys(run);
+    if run.summary.judgement().harms().any(|harm| matches!(harm, RunHarm::LostData { writes: 1.., .. })) {
+        harms.extend(Harm::of_lost_writes(run, LostWrites::NONE));
+    }
     harms.extend(open.and_then(Harm::of_downtime));
     harms
 }
@@ -124,7 +127,9 @@ fn harms_behind(
     }
     match *expected {
         Expectation::LostAcknowledgedWrites(wanted) if has_lost_too_much(summary, wanted) => {
-            Harm::of_lost_writes(run, wanted)
+            let mut harms = if wanted.counts_data_set() { Harm::of_lost_keys(run) } else { Vec::new() };
+            harms.extend(Harm::of_lost_writes(run, wanted));
+            harms
         }
         Expectation::Eventually { state, .. } | Expectation::Now { state, .. }
             if matches!(state, State::ClusterOk | State::SlotsCovered) =>
@@ -164,7 +169,8 @@ fn long_outages(run: &Summary, counts_writes: bool, most_ns: u64) -> Vec<Harm> {
 
 fn has_lost_too_much(run: &Summary, wanted: LostWrites) -> bool {
     let count = run.losses.iter().chain(&run.late_writes).filter(|loss| wanted.counts(loss)).count();
-    wanted.count.at_most.is_some_and(|most| count as u64 > most)
+    let keys = if wanted.counts_data_set() { run.impact.lost_data().keys } else { 0 };
+    wanted.count.at_most.is_some_and(|most| count as u64 + keys > most)
 }
 
 /// Whether a record surely matches a filter. A role such as `masters` can only be resolved during the run.

@@ -1,6 +1,7 @@
 //! Evaluates one expectation, from the measures of the finished run and from what was noted on the way.
 
 use rcsim_check::OperationLog;
+use rcsim_observe::impact::DataLoss;
 use rcsim_observe::impact::Requests;
 use rcsim_observe::{Examined, ExpectationPosition, LastingOutage, Loss, Subject};
 use rcsim_protocol::SLOT_COUNT;
@@ -38,6 +39,8 @@ pub(super) struct ClientFacts<'a> {
     pub(super) operations: &'a OperationLog,
     /// Its losses must have been counted.
     pub(super) ledger: &'a rcsim_check::WriteLedger,
+    /// The lost keys of the data set.
+    pub(super) data_losses: &'a [DataLoss],
     /// The served and the due requests of one client, or of all.
     pub(super) requests: &'a dyn Fn(Option<u32>) -> (u64, u64),
 }
@@ -54,6 +57,7 @@ impl TrackedExpectation {
             allowed_events: count.and_then(|it| it.at_most),
             seen: 0,
             tally: Tally::default(),
+            lost_data_keys: 0,
             subjects: 0,
             limits: TimeLimits::default(),
             log: None,
@@ -140,7 +144,12 @@ impl TrackedExpectation {
         let (tally, result) = match &self.spec {
             Expectation::LostAcknowledgedWrites(wanted) => {
                 self.unknown_losses = unobservable::obstacle_to_losses(&self.spec, ledger);
-                let tally = Tally { number: lost(*wanted, ledger), out_of: ledger.followed_writes() };
+                let has_data_set = wanted.counts_data_set() && ledger.has_data_set();
+                if has_data_set {
+                    self.lost_data_keys = facts.data_losses.iter().map(|loss| loss.count.keys).sum();
+                }
+                let number = lost(*wanted, ledger) + self.lost_data_keys;
+                let tally = Tally { number, out_of: ledger.followed_writes().max(u64::from(has_data_set)) };
                 (tally, counted(wanted.count, tally.number))
             }
             Expectation::StaleReads { client, count } => {
@@ -176,7 +185,14 @@ impl TrackedExpectation {
         if self.checked_ns.is_none() {
             let requests = |client| end.requests(client);
             let RunEnd { world, operations, ledger, .. } = *end;
-            self.count_operations(&ClientFacts { world, operations, ledger, requests: &requests });
+            let data_losses = &end.impact.data_losses;
+            self.count_operations(&ClientFacts {
+                world,
+                operations,
+                ledger,
+                data_losses,
+                requests: &requests,
+            });
         }
         if self.answer.is_none() {
             self.count_nodes(end.world, end.now_ns);

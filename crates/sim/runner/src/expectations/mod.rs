@@ -53,7 +53,7 @@ use rcsim_observe::{
     Application, Consistency, ExpectationPosition, FaultLedger, Finding, Impact, LastingOutage, Record,
     Shortfall, Subject, Unjudged,
 };
-use rcsim_scenario::{Action, ClientSpec, Edge, EventFilter, Expectation, Span};
+use rcsim_scenario::{Action, ClientSpec, Edge, EventFilter, Expectation, Span, StepKind};
 use rcsim_world::{CommandResult, EntryEdge, World};
 
 use crate::clients::answered;
@@ -87,6 +87,8 @@ struct TrackedExpectation {
     seen: u64,
     /// The operations that it has counted, if it is about any.
     tally: Tally,
+    /// How many of the losses in its tally are keys of the data set.
+    lost_data_keys: u64,
     /// The number of writes, nodes or other things that it has examined.
     subjects: u64,
     limits: TimeLimits,
@@ -226,7 +228,10 @@ impl Expectations {
                     item.limits.begin(edge.at_ns, within.as_nanos());
                 }
                 // Only the last fault counts. The time limit of a check counts from the check.
-                None if entry.kind().is_fault() && item.checked_ns.is_none() => {
+                // A crash with `for` ends at its restart.
+                None if (entry.kind().is_fault() || entry.parent_for(StepKind::Restart).is_some())
+                    && item.checked_ns.is_none() =>
+                {
                     item.limits.clear();
                     if edge.edge == Edge::End && !self.changes.has_active_fault() {
                         item.limits.begin(edge.at_ns, within.as_nanos());
@@ -283,10 +288,19 @@ impl Expectations {
             {
                 clients.ledger.count(&world.at(now_ns));
             }
+            let counts_keys = expectation.lost_writes().is_some() && clients.ledger.has_data_set();
+            let lost_keys = counts_keys.then(|| clients.ledger.lost_keys(&world.at(now_ns))).flatten();
+            let data_losses = &lost_keys.map(|it| it.data).unwrap_or_default();
             let operations = clients.operations;
             let ledger = &*clients.ledger;
             let requests = |client| answered(client, operations, &world.client_failures(now_ns));
-            item.count_operations(&ClientFacts { world, operations, ledger, requests: &requests });
+            item.count_operations(&ClientFacts {
+                world,
+                operations,
+                ledger,
+                data_losses,
+                requests: &requests,
+            });
             match expectation {
                 Expectation::Eventually { within, .. } => item.limits.begin(now_ns, within.as_nanos()),
                 Expectation::Event { .. } | Expectation::Never { .. } | Expectation::Seen { .. } => {

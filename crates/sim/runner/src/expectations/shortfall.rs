@@ -42,7 +42,11 @@ fn of_any_time(item: &TrackedExpectation, seen: &str) -> Shortfall {
     let spec = &item.spec;
     let number = item.tally.number;
     if let Some(wanted) = spec.lost_writes() {
-        return of_count(lost_writes(wanted, number), wanted.count, number);
+        return of_count(
+            lost_writes(wanted, number - item.lost_data_keys, item.lost_data_keys),
+            wanted.count,
+            number,
+        );
     }
     if let Some((event, count)) = spec.events() {
         let subject = sentence::event(&event);
@@ -115,7 +119,17 @@ fn of_count(happened: String, count: Count, number: u64) -> Shortfall {
     Shortfall { size, ..plain(happened, expected) }
 }
 
-fn lost_writes(wanted: LostWrites, number: u64) -> String {
+fn lost_writes(wanted: LostWrites, number: u64, data_keys: u64) -> String {
+    if data_keys > 0 {
+        let keys = counted_with_commas(data_keys, "key");
+        return match number {
+            0 => format!("{keys} of the data set {} lost", agreeing(data_keys as usize, "was", "were")),
+            _ => format!(
+                "{keys} of the data set and {} were lost",
+                counted_with_commas(number, "acknowledged write")
+            ),
+        };
+    }
     let writes = match number {
         0 => "no acknowledged write was".to_owned(),
         1 => "1 acknowledged write was".to_owned(),

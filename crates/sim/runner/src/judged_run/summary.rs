@@ -23,7 +23,7 @@ use crate::failovers::Failovers;
 use crate::impact::{ImpactMeter, Results};
 use crate::judge::Judge;
 use crate::options::{Keep, Options};
-use crate::verdict::{doubts, lasting_outage, mark_lasting_findings, verdict};
+use crate::verdict::{decide, lasting_outage, mark_lasting_findings};
 
 impl JudgedRun {
     /// The server binaries that nodes have run so far, their crashes, and the invariants that could not be judged.
@@ -138,8 +138,7 @@ impl Collected {
             catalogue: catalogue(),
         };
         end.tallies.iter().for_each(|tally| applications::add_requests(tally, &mut summary));
-        summary.judgement.doubts = doubts(&summary, world, options, expected.as_ref(), outage);
-        summary.verdict = verdict(world.scenario(), options, &summary.findings, &summary.judgement.doubts);
+        decide(&mut summary, world, options, meter, outage, expected.as_ref());
         summary
     }
 }
@@ -232,7 +231,7 @@ impl<'a> FinalState<'a> {
         }
     }
 
-    /// Also returns the lasting outage, unless the scenario expects it, and marks the findings that belong to lasting harm.
+    /// Also returns the lasting outage, and marks the findings that belong to lasting harm.
     fn judge_expectations(
         &mut self,
         mut expectations: Expectations,
@@ -249,7 +248,7 @@ impl<'a> FinalState<'a> {
             expectations.finish(&self.run_end(operations, impact, judge, &unjudged, outage.as_ref()));
         let unexpected = if results.expects_outage { None } else { outage };
         mark_lasting_findings(world.scenario(), &mut self.findings, unexpected.as_ref(), impact);
-        (Some(results), unexpected)
+        (Some(results), outage)
     }
 
     fn run_end<'e>(
@@ -317,6 +316,7 @@ fn judgement(judge: &Judge, world: &World, nodes: &[NodeSummary], now_ns: u64) -
         events: world.coverage(),
     };
     Judgement {
+        accepted: Vec::new(),
         invariants: applicable.map(|invariant| (invariant.id, judge.examined(invariant, totals))).collect(),
         unjudged: judge.unjudged(&world.at(now_ns)),
         attributions: judge.attributions().to_vec(),

@@ -1,30 +1,22 @@
-//! Finds the reasons why a run has not tested what its scenario asks for, or has left something broken.
+//! Finds the reasons why a run has not tested what its scenario asks for.
 
-use rcsim_observe::impact::{DownCause, FailedOperation, OperationFailure};
+use rcsim_observe::impact::DownCause;
 use rcsim_observe::summary::ProgramRun;
-use rcsim_observe::{
-    Doubt, EventKind, FaultExecution, FaultLedger, LastingOutage, NodeStatus, Place, Summary, WorldView,
-};
-use rcsim_scenario::{Action, Entry, FaultTimes, MemberRole, Origin, Scenario};
+use rcsim_observe::{Doubt, EventKind, FaultExecution, FaultLedger, Summary};
+use rcsim_scenario::{Entry, FaultTimes, MemberRole, Origin, Scenario};
 use rcsim_world::World;
 
-use super::is_expected;
 use crate::applications::have_missed_faults;
 use crate::everything::ORDERLY_EXPECTATIONS;
 use crate::expectations::ExpectationResults;
 use crate::options::Options;
 
-/// Fewer aborted syncs may all be due to faults.
-const FEWEST_ABORTED_SYNCS: u64 = 3;
-
 /// The doubts about a finished run. `expected` is `None` if code steers the run, whose assertions then say what it is for.
-/// `outage` is the lasting outage, unless an expectation speaks of it.
 pub(crate) fn doubts(
     run: &Summary,
     world: &World,
     options: &Options,
     expected: Option<&ExpectationResults>,
-    outage: Option<LastingOutage>,
 ) -> Vec<Doubt> {
     let plan = world.scenario();
     let has_idle_entry = run.faults.iter().any(|fault| fault.must_fire && !fault.fired());
@@ -42,17 +34,8 @@ pub(crate) fn doubts(
     all.extend((options.until_ns.is_none() && lacks_cluster(run)).then_some(Doubt::NoCluster));
     all.extend(have_missed_faults(world, &run.applications).then_some(Doubt::UntestedPrograms));
     all.extend(idle_nemesis(plan, run));
-    all.extend(failed_operator(plan, run));
     if !expected.accepts_no_failover {
         all.extend(missing_failover(plan, run));
-    }
-    // A scenario that expects a finding, or lists its weakness, is about the damage that follows from it.
-    if !run.findings.iter().any(|finding| is_expected(plan, finding)) {
-        all.extend(outage.map(Doubt::LastingOutage));
-        // A run that was shortened on purpose may end before the sync that succeeds.
-        if options.until_ns.is_none() {
-            all.extend(never_synced(run, world));
-        }
     }
     all
 }
@@ -81,57 +64,6 @@ fn entries_with_ledgers<'a>(
     run: &'a Summary,
 ) -> impl Iterator<Item = (&'a Entry, &'a FaultLedger)> {
     plan.timeline.iter().filter(|entry| entry.checks().is_none()).zip(&run.faults)
-}
-
-/// A call of `redis-cli --cluster` that no other entry can have disturbed, and that failed although its entry states no
-/// exit status. Its command line is probably wrong.
-fn failed_operator(plan: &Scenario, run: &Summary) -> Option<Doubt> {
-    let is_mistake = |failed: &FailedOperation| {
-        let Some(entry) = failed.entry.as_ref().and_then(|id| plan.entry(id)) else { return false };
-        let manages_cluster = match &entry.action {
-            Action::Cli { line, exit: None, .. } => {
-                line.to_string().split(' ').any(|word| word == "--cluster")
-            }
-            _ => false,
-        };
-        let mut others = run.faults.iter().filter(|it| it.id != entry.id && !it.only_reads);
-        let is_first = others.all(|it| it.first_start_ns().is_none_or(|start_ns| start_ns > failed.at_ns));
-        manages_cluster
-            && entry.must_fire
-            && is_first
-            && matches!(failed.failure, OperationFailure::Exited(_))
-    };
-    if plan.is_generated() {
-        return None;
-    }
-    run.impact.failed_operations.iter().position(is_mistake).map(Doubt::FailedOperator)
-}
-
-/// A replica that its master keeps refusing, for example for lack of `masterauth`. No invariant objects, because Redis
-/// does what it was told to. Random faults may leave such a replica by chance, so only a written timeline counts.
-fn never_synced(run: &Summary, world: &World) -> Option<Doubt> {
-    let plan = world.scenario();
-    let aborted = EventKind::SyncAborted.name();
-    let is_expected =
-        plan.expect.iter().any(|it| it.events().is_some_and(|(event, _)| event.name == aborted));
-    let is_written = plan.exercise.is_none() && !plan.timeline.iter().any(|entry| entry.origin.is_drawn());
-    if is_expected
-        || !is_written
-        || run.coverage.get(aborted).is_none_or(|count| *count < FEWEST_ABORTED_SYNCS)
-    {
-        return None;
-    }
-
-    let view = world.at(run.sim_ns);
-    let is_master =
-        |name: &String| run.nodes.iter().any(|it| it.name == *name && it.role == NodeStatus::Master);
-    for (place, node) in (0..).map(Place).zip(&run.nodes) {
-        let has_master = node.role == NodeStatus::Replica && node.master.as_ref().is_some_and(is_master);
-        if has_master && view.node(place).is_some_and(|replica| !replica.replication_up()) {
-            return Some(Doubt::NeverSynced(place));
-        }
-    }
-    None
 }
 
 /// The first random fault that should have caused an election, in a run without any.

@@ -10,7 +10,7 @@ object! {
     /// The expected number of lost acknowledged writes.
     #[derive(Clone, Copy, Debug, PartialEq, Eq)]
     pub struct LostWrites = "lost-acknowledged-writes" {
-        /// The number.
+        /// Without the keys below, the number includes the lost keys of `data`.
         pub count: Count = required("lost-acknowledged-writes", r#"{ "at-most": 50 }"#),
         /// Only writes that were lost for this reason count. A `late-write` counts only if it is named here.
         pub because: Option<LossCause> = optional("because", r#""isolated-master""#),
@@ -46,6 +46,11 @@ impl LostWrites {
     /// No acknowledged write may be lost.
     pub const NONE: LostWrites =
         LostWrites { count: Count::NONE, because: None, confirmed_by: None, fsynced_by: None };
+
+    /// Whether it also counts the lost keys of the data set, which have no cause and no confirmation of their own.
+    pub fn counts_data_set(&self) -> bool {
+        self.because.is_none() && self.confirmed_by.is_none() && self.fsynced_by.is_none()
+    }
 
     /// Whether this loss is one of those that it counts.
     pub fn counts(&self, loss: &Loss) -> bool {

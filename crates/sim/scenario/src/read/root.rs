@@ -1,5 +1,6 @@
 //! The whole scenario.
 
+use rcsim_observe::RunHarm;
 use rcsim_protocol::{Gather, Version};
 
 use super::{Reading, Vocabulary, did_you_mean};
@@ -61,7 +62,7 @@ pub(crate) fn scenario(
     reading.check_lesson(elements("lesson"), until);
     let entries = std::mem::take(&mut reading.entries);
     let bounds = std::mem::take(&mut reading.bounds);
-    timing::check(&entries, &bounds, scenario.nemesis.as_ref(), until, reading.diagnostics);
+    timing::check(&entries, &bounds, &scenario, until, reading.diagnostics);
     if let Some(cluster) = &cluster {
         reading.check_quorum(cluster, &entries);
         reading.check_standalone_servers(root, cluster);
@@ -72,6 +73,7 @@ pub(crate) fn scenario(
 /// Fills in the defaults that depend on other keys, and drops repeated names.
 fn complete(scenario: &mut Scenario, root: &TreeNode) {
     scenario.set_end(scenario.end());
+    scenario.accept.append(&mut scenario.known_weaknesses);
     // A plan from before the key `origin` does not say whether its cluster was generated too.
     let entries = root.get("timeline").map(TreeNode::elements).unwrap_or_default();
     scenario.generated |= entries.iter().all(|entry| entry.get("origin").is_none())
@@ -129,13 +131,15 @@ impl Reading<'_> {
         let Some(name) = node.text() else { return };
         let findings = self.vocabulary.findings;
         let weaknesses = (self.vocabulary.weaknesses)();
-        let (what, first, second, all) = match kind {
-            ValueKind::Weakness => {
-                ("weakness or finding", weaknesses, findings, "`rcsim bugs` lists all weaknesses")
-            }
-            _ => ("finding", findings, weaknesses, "`rcsim list invariants` lists all invariants"),
+        let (what, names, all): (_, &[&[&str]], _) = match kind {
+            ValueKind::Weakness => (
+                "harm, weakness or finding",
+                &[weaknesses, findings, &RunHarm::NAMES],
+                "a report names its harms, and `rcsim bugs` lists all weaknesses",
+            ),
+            _ => ("finding", &[findings, weaknesses], "`rcsim list invariants` lists all invariants"),
         };
-        let known = first.iter().chain(second).copied();
+        let known = names.iter().copied().flatten().copied();
         if !known.clone().any(|known| known == name) {
             let message = format!("there is no {what} \"{name}\"");
             let help = did_you_mean(name, known, all);

@@ -130,7 +130,7 @@ fn wanted(kind: &ValueKind) -> &'static str {
         ValueKind::Event => "the name of an event",
         ValueKind::Reason => "the reason of an event",
         ValueKind::Finding => "the name of a finding",
-        ValueKind::Weakness => "the name of a weakness or finding",
+        ValueKind::Weakness => "the name of a harm, a weakness or a finding",
         ValueKind::Slots => "slots such as \"0-5460\"",
         ValueKind::OwnSlots => "slots such as \"0-5460\", or \"none\"",
         ValueKind::Anchor => "the name of an action or the id of an entry",

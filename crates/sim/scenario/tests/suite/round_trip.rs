@@ -474,7 +474,8 @@ fn scenario() -> impl Strategy<Value = Scenario> {
         until: Span::from_secs(60),
         seed: run.1,
         wire: run.0,
-        known_weaknesses: vec!["EL-05".to_owned()],
+        known_weaknesses: Vec::new(),
+        accept: vec!["EL-05".to_owned()],
         budget: run.2.map(|events| Budget { events }),
     })
 }

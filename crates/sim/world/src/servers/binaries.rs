@@ -51,7 +51,6 @@ struct NodeServer {
     /// The settings that restarts have changed, in order.
     changed_settings: Vec<(String, String)>,
     configuration: Configuration,
-    extra_arguments: Vec<String>,
     log: Vec<u8>,
     /// The index in `log` at which the output of the latest process begins.
     process_log_start: usize,
@@ -156,16 +155,10 @@ impl Binaries {
     /// The command line of a node's binary, without the program's name.
     pub(crate) fn arguments(&self, place: Place) -> Vec<String> {
         let node = &self.nodes[place.index()];
-        let usual = match self.has_config_file {
+        match self.has_config_file {
             true => vec![CONFIG_FILE.to_owned()],
             false => node.configuration.to_arguments(),
-        };
-        [usual, node.extra_arguments.clone()].concat()
-    }
-
-    /// Sets arguments that override the settings of a node's next processes.
-    pub(crate) fn set_extra_arguments(&mut self, place: Place, arguments: &[&str]) {
-        self.nodes[place.index()].extra_arguments = arguments.iter().map(|it| (*it).to_owned()).collect();
+        }
     }
 
     /// The path and the initial text of a binary's redis.conf; `None` if the scenario gives the nodes no such file.

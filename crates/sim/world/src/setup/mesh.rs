@@ -55,6 +55,7 @@ pub(super) fn connect_members(
         let master = from.master.and_then(|master| members.iter().position(|member| member.id == master));
         if let Some(master) = master.filter(|master| knows(index, *master)).map(|master| endpoints[master])
             && master.is_client_port_reachable
+            && can_log_in(from.place, master.place, cx)
         {
             let port = cx.io.addresses.ports(master.place).client;
             let conn = cx.io.network.establish(host_of(from.place), host_of(master.place), port);
@@ -67,6 +68,12 @@ pub(super) fn connect_members(
     for (replica, master, conn) in replication_links {
         add_replication_link(replica, master, conn, cx);
     }
+}
+
+/// A cluster starts only with the replication links that its settings can open.
+fn can_log_in(replica: Place, master: Place, cx: &ClusterContext<'_>) -> bool {
+    let settings = cx.hosts[replica].machine().settings();
+    cx.hosts[master].model_process().is_none_or(|master| master.admits_replica(settings))
 }
 
 fn to_endpoint(member: &MeshMember, cx: &ClusterContext<'_>) -> Endpoint {

@@ -7,7 +7,7 @@
 use rcsim_engine::{Nanos, Span};
 use rcsim_observe::{NodeView, Place};
 use rcsim_protocol::nodes_conf::{SavedConfig, parse};
-use rcsim_protocol::{Command, NodeFlags, NodeId, Registry, Settings};
+use rcsim_protocol::{NodeFlags, NodeId, Registry, Settings};
 
 use super::initial_replication_id;
 use crate::host::{Hosts, INITIAL_OFFSET};
@@ -118,43 +118,6 @@ impl WarmUp {
                 cx.host(member.place).start_process_after(delay);
             }
         }
-    }
-
-    /// Lets each replica that lacks its master's password start with that password, because a formed cluster has all
-    /// replication links. The replica gets no password of its own, so that [`WarmUp::restore_passwords`] needs none.
-    pub(crate) fn lend_passwords(&self, cx: &mut ClusterContext<'_>) {
-        for (place, password) in self.missing_passwords(cx) {
-            cx.io.binaries.set_extra_arguments(place, &["--masterauth", &password, "--requirepass", ""]);
-        }
-    }
-
-    /// Undoes [`WarmUp::lend_passwords`]. An established replication link stays up.
-    pub(crate) fn restore_passwords(&self, cx: &mut ClusterContext<'_>) {
-        for (place, _) in self.missing_passwords(cx) {
-            cx.io.binaries.set_extra_arguments(place, &[]);
-            let Settings { masterauth, requirepass, .. } = cx.hosts[place].machine().settings();
-            let command =
-                Command::new(["CONFIG", "SET", "masterauth", masterauth, "requirepass", requirepass]);
-            // The timeline numbers its commands from 1, and the reply is discarded with the warm-up's journal.
-            cx.host(place).run_console_command(0, 0, None, command);
-        }
-    }
-
-    /// The binary replicas whose `masterauth` differs from their master's `requirepass`, each with the latter.
-    fn missing_passwords(&self, cx: &ClusterContext<'_>) -> Vec<(Place, String)> {
-        let missing_password = |replica: &Member| {
-            let master_id = replica.master_id()?;
-            let master = self.members.iter().find(|member| member.own_id() == Some(master_id))?;
-            let [own, masters] = [replica, master].map(|member| cx.hosts[member.place].machine().settings());
-            let accepts_config_set = own.user.0.is_empty() && own.rename_command.is_empty();
-            let is_binary = cx.io.binaries.binary_of(replica.place).is_some();
-            (is_binary
-                && accepts_config_set
-                && own.masteruser.is_empty()
-                && own.masterauth != masters.requirepass)
-                .then(|| (replica.place, masters.requirepass.clone()))
-        };
-        self.members.iter().filter_map(missing_password).collect()
     }
 
     /// Removes the snapshots that [`WarmUp::begin`] has installed; a model has none at time 0 either.

@@ -35,6 +35,10 @@ impl Replay {
         self.omitted.contains(&(run.entry, run.round))
     }
 
+    pub(crate) fn omits_first_round(&self, entry: usize) -> bool {
+        self.omitted.contains(&(entry, 0))
+    }
+
     pub(crate) fn fix_targets(&mut self, targets: Arc<FixedTargets>) {
         self.targets = targets;
     }

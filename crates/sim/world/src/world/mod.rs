@@ -273,9 +273,10 @@ impl World {
         self.triggers.change_replay(change, &self.io.plan, schedule);
     }
 
-    /// Whether the timeline entry with this ID has ended; `None` if there is no such entry.
+    /// Whether the timeline entry with this ID has ended, or an experiment leaves it out; `None` if there is no such entry.
     pub fn has_entry_ended(&self, id: &str) -> Option<bool> {
-        Some(self.ledger.has_ended(self.io.plan.iter().rposition(|entry| entry.id == id)?))
+        let entry = self.io.plan.iter().rposition(|entry| entry.id == id)?;
+        Some(self.ledger.has_ended(entry) || self.triggers.replay().omits_first_round(entry))
     }
 
     /// A node whose process has got SIGTERM and still runs.

@@ -18,9 +18,6 @@ use crate::terminals::Terminals;
 use crate::timeline::{ClusterContext, Ledger, Triggers};
 use crate::zones::Zones;
 
-/// The time that nodes get for the commands at the end of a warm-up.
-const LAST_COMMANDS_TIME: Span = Span::from_millis(50);
-
 /// Creates the world of a scenario and schedules its first events.
 pub fn start(scenario: &Scenario, seed: u64) -> Engine<World> {
     start_at(scenario, seed, None)
@@ -138,9 +135,6 @@ fn run_before_time_zero(
 ) -> Result<Engine<World>, ServerError> {
     let triggers = std::mem::take(&mut engine.parts().0.triggers);
     plan.begin(duration, &mut cluster_of(&mut engine));
-    plan.lend_passwords(&mut cluster_of(&mut engine));
-    engine.run_until(Nanos::ZERO + duration - LAST_COMMANDS_TIME);
-    plan.restore_passwords(&mut cluster_of(&mut engine));
     engine.run_until(Nanos::ZERO + duration);
     if let Some(error) = engine.world().binaries().error() {
         return Err(error.before_time_zero());

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use rcsim_observe::impact::{Downtime, FaultImpact, FaultOutcome, Impact, KeyCount};
-use rcsim_observe::{ActionKind, Doubt, FindingKind, Harm, Summary, Verdict};
+use rcsim_observe::{ActionKind, FindingKind, Harm, Summary, Verdict};
 use rcsim_report::VerdictText;
 use rcsim_report::answer::{TimeDown, has_degraded_links};
 use rcsim_report::applications;
@@ -126,13 +126,7 @@ impl RunCost {
     pub(super) fn of(run: &Summary, plan: &Scenario, options: &Options) -> RunCost {
         let impact = &run.impact;
         let problems = problems(run, plan, options);
-        // A comparison ranks outages itself, and that is what it is asked for.
-        let is_outage = |doubt: &Doubt| matches!(doubt, Doubt::LastingOutage(_) | Doubt::NoFailover { .. });
-        let doubts = &run.judgement().doubts;
-        let is_only_down = run.verdict == Verdict::Vacuous
-            && doubts.iter().all(is_outage)
-            && run.expectations.iter().all(|it| it.held().is_some());
-        let is_inconclusive = run.verdict != Verdict::Passed && problems.is_empty() && !is_only_down;
+        let is_inconclusive = run.verdict != Verdict::Passed && problems.is_empty();
         let reason = || VerdictText::of(run).reason;
         let down = TimeDown::of(run);
         let facts = RunFacts::of(run, plan);

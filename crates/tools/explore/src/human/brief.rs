@@ -36,6 +36,7 @@ impl SweepReport<'_> {
         let mut sections = vec![self.heading(), self.other_findings(cut.findings), self.limits_of_binaries()];
         sections.extend(tally.patch.iter().map(|patch| self.section("the patch", patch.lines(tally.runs))));
         let mut rows = self.about.causes.to_vec();
+        rows.extend(self.harms());
         rows.extend(crate::answer::short_rows(tally).into_iter().map(|row| row.shortened(cut.details)));
         rows.extend(self.avoided_bugs());
         let mut last = wrap(&self.verdict_line().1, self.about.width, "    ");

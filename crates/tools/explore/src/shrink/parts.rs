@@ -209,7 +209,7 @@ pub(super) fn surroundings(bench: &mut ShrinkState<'_>) {
         scenario.log.clear();
     });
     bench.thin_out(|scenario| &mut scenario.expect);
-    bench.thin_out(|scenario| &mut scenario.known_weaknesses);
+    bench.thin_out(|scenario| &mut scenario.accept);
     bench.try_out(|scenario| scenario.network = NetworkSpec::default());
     bench.try_out(|scenario| scenario.disk = DiskSpec::default());
     bench.try_out(|scenario| scenario.process = ProcessSpec::default());

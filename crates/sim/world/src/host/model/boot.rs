@@ -160,6 +160,11 @@ impl ModelProcess {
         self.node.boot_with_master_link_up(master);
     }
 
+    /// Whether a replica with these settings can log in.
+    pub(crate) fn admits_replica(&self, replica: &rcsim_protocol::Settings) -> bool {
+        self.node.admits_replica(replica)
+    }
+
     /// Adds an established replication link from a replica, and returns the purpose with which to label the connection.
     pub(crate) fn add_established_replica(
         &mut self,

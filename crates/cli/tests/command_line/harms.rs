@@ -1,0 +1,184 @@
+//! A run passes only if it ran as written, ends healthy, and lost only what never got across.
+
+use std::fs;
+
+use serde_json::{Value, json};
+
+use crate::binary::{bash, empty_folder, object, rcsim_reading};
+
+/// Six nodes with quick failovers and one client. `keys` are added, or replace those.
+fn scenario(keys: Value) -> Value {
+    let mut scenario = json!({
+        "name": "x",
+        "cluster": { "settings": { "cluster-node-timeout": "1s" } },
+        "clients": [{ "name": "app", "rate": "20/s" }],
+        "until": "20s",
+    });
+    for (key, value) in keys.as_object().expect("an object") {
+        scenario[key] = value.clone();
+    }
+    scenario
+}
+
+fn report(scenario: &Value) -> Value {
+    object(&rcsim_reading(&scenario.to_string(), &["run", "-", "-q", "--format", "json"]))
+}
+
+fn harms(report: &Value, is_accepted: bool) -> Vec<&str> {
+    let all = report["harms"].as_array().expect("a list").iter();
+    all.filter(|it| it["accepted"] == is_accepted).map(|it| it["name"].as_str().expect("a name")).collect()
+}
+
+fn command(node: &str, words: &str) -> Value {
+    json!({ "at": "2s", "command": { "node": node, "argv": Vec::from_iter(words.split(' ')) } })
+}
+
+fn with_password(masterauth: &str) -> Value {
+    json!({ "settings": { "cluster-node-timeout": "1s", "requirepass": "pw", "masterauth": masterauth } })
+}
+
+/// Each harm, a scenario that has only this one, and a twin without it.
+fn cases() -> Vec<(&'static str, Value, Value)> {
+    let timeline = |entries: Value| json!({ "timeline": entries });
+    let client = |password| json!({ "cluster": with_password("pw"), "clients": [{ "name": "a", "rate": "5/s", "password": password }] });
+    let emptied = |disk| {
+        timeline(json!([{ "at": "1s", "crash": "n4" }, { "at": "2s", "restart": "n4", "disk": disk }]))
+    };
+    let migrating = command("n1", "CLUSTER SETSLOT 0 MIGRATING id-of:n2");
+    let stable = json!({ "at": "3s", "cli": "-h n1 CLUSTER SETSLOT 0 STABLE" });
+    let restarted = |port| {
+        timeline(
+            json!([{ "at": "1s", "crash": "n4" }, { "at": "2s", "restart": "n4", "settings": { "port": port } }]),
+        )
+    };
+    let crashed = |length| timeline(json!([{ "at": "5s", "crash": "n1", "for": length }]));
+    vec![
+        (
+            "failed-operation",
+            timeline(json!([command("n1", "CLUSTER FAILOVER")])),
+            timeline(json!([command("n4", "CLUSTER FAILOVER")])),
+        ),
+        (
+            "failed-operation",
+            timeline(json!([{ "at": "2s", "sh": "exit 3" }])),
+            timeline(json!([{ "at": "2s", "sh": "exit 3", "exit": 3 }])),
+        ),
+        (
+            "outage",
+            json!({ "timeline": [{ "at": "2s", "crash": ["n1", "n4"] }], "clients": [] }),
+            timeline(json!([{ "at": "2s", "crash": "n1" }])),
+        ),
+        ("open-slot", timeline(json!([migrating])), timeline(json!([migrating, stable]))),
+        ("failing-client", client("wrong"), client("pw")),
+        ("stopped-node", restarted("60000"), restarted("6379")),
+        ("lone-node", emptied("empty"), emptied("kept")),
+        (
+            "unlinked-replica",
+            json!({ "cluster": with_password(""), "clients": [] }),
+            json!({ "cluster": with_password("pw"), "clients": [] }),
+        ),
+        ("lost-data", crashed("200ms"), crashed("10s")),
+    ]
+}
+
+#[test]
+#[ignore = "slow"]
+fn each_harm_keeps_a_run_from_passing_until_it_is_accepted() {
+    for (name, harmed, twin) in cases() {
+        let mut harmed = scenario(harmed);
+        let refused = report(&harmed);
+        assert_eq!((&refused["exit"], harms(&refused, false)), (&json!(5), vec![name]), "{harmed}");
+
+        harmed["accept"] = json!([name]);
+        let accepted = report(&harmed);
+        assert_eq!((&accepted["exit"], harms(&accepted, true)), (&json!(0), vec![name]), "{harmed}");
+        assert!(accepted["verdict_text"].to_string().contains(&format!("accepts 1 harm ({name})")));
+
+        // Accepting one harm accepts no other.
+        harmed["accept"] = json!([if name == "lost-data" { "outage" } else { "lost-data" }]);
+        assert_eq!(report(&harmed)["exit"], 5, "{harmed}");
+
+        let sound = report(&scenario(twin));
+        assert_eq!((&sound["exit"], &sound["harms"]), (&json!(0), &json!([])), "the twin of {name}");
+    }
+}
+
+#[test]
+fn an_operation_that_a_fault_has_hit_may_fail() {
+    let script = json!({ "at": "2s", "sh": "sleep 1; redis-cli -h n4 SAVE" });
+    let with_crash_at =
+        |at| report(&scenario(json!({ "timeline": [script, { "at": at, "crash": "n4" }], "clients": [] })));
+    assert_eq!(with_crash_at("2500ms")["exit"], 0);
+    assert_eq!(harms(&with_crash_at("1s"), false), ["failed-operation"]);
+}
+
+#[test]
+fn a_fault_lasts_for_its_whole_length_whatever_until_says() {
+    let limit = json!([{ "longest-outage": "15s" }]);
+    for fault in ["pause", "crash"] {
+        let timeline = json!([{ "at": "15s", fault: ["n1", "n4"], "for": "30s" }]);
+        let ended = report(&scenario(json!({ "timeline": timeline, "expect": limit, "clients": [] })));
+        assert_eq!(ended["exit"], 1, "{fault}: {}", ended["verdict_text"]);
+    }
+}
+
+#[test]
+fn the_clients_see_the_end_of_the_last_outage() {
+    let keys =
+        json!({ "timeline": [{ "at": "19900ms", "crash": "n1" }], "expect": [{ "availability": "99%" }] });
+    assert_eq!(report(&scenario(keys))["exit"], 1);
+}
+
+#[test]
+fn a_deadline_may_lie_after_until_and_counts_from_the_restart() {
+    let timeline = json!([{ "at": "2s", "crash": ["n1", "n2"], "for": "15s" }]);
+    let expect = json!([{ "eventually": "slots-covered", "within": "10s" }]);
+    let ended = report(&scenario(json!({ "timeline": timeline, "expect": expect, "clients": [] })));
+    assert_eq!(ended["exit"], 0, "{}", ended["verdict_text"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_limit_on_lost_writes_counts_the_keys_of_the_data_set() {
+    let with_crash_for = |length| {
+        report(&scenario(json!({
+            "cluster": { "settings": { "cluster-node-timeout": "1s", "save": "" } },
+            "data": { "bytes": "1MB", "keys": 1000 },
+            "clients": [],
+            "timeline": [{ "at": "2s", "crash": "n1", "for": length }],
+            "expect": [{ "lost-acknowledged-writes": 0 }],
+        })))
+    };
+    let wiped = with_crash_for("200ms");
+    assert!(wiped["exit"] == 1 && wiped["verdict_text"].to_string().contains("1,000 keys"), "{wiped}");
+    assert_eq!(with_crash_for("10s")["exit"], 0);
+}
+
+#[test]
+fn a_redis_conf_with_which_no_replica_can_sync_is_refused() {
+    let folder = empty_folder("harms-conf");
+    fs::write(folder.join("my.json"), r#"{ "name": "x", "cluster": { "redis-conf": "redis.conf" } }"#)
+        .unwrap();
+    for (passwords, code) in [("requirepass one", 2), ("requirepass one\nmasterauth one", 0)] {
+        fs::write(folder.join("redis.conf"), passwords).unwrap();
+        bash(&folder, "rcsim check my.json", code);
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_sweep_passes_with_the_line_that_it_prints_and_a_comparison_agrees_with_it() {
+    let folder = empty_folder("harms-sweep");
+    let nemesis = json!({ "from": "2s", "to": "10s", "faults": { "crash": 1 }, "gap": ["2s", "3s"], "length": ["100ms", "300ms"] });
+    let mut mine = scenario(json!({ "nemesis": nemesis }));
+    fs::write(folder.join("my.json"), mine.to_string()).unwrap();
+    let printed = bash(&folder, "rcsim explore my.json --seeds 4", 5).stdout;
+    let names = printed.split_once("\"accept\": ").and_then(|(_, rest)| rest.split_inclusive(']').next());
+
+    let compared = bash(&folder, "rcsim compare my.json --seeds 4 --vary hz=10,20 || true", 0).stdout;
+    assert!(!compared.contains("4/4"), "{compared}");
+
+    mine["accept"] = serde_json::from_str(names.expect(&printed)).expect("the line is JSON");
+    fs::write(folder.join("my.json"), mine.to_string()).unwrap();
+    bash(&folder, "rcsim explore my.json --seeds 4", 0);
+}
