@@ -249,7 +249,9 @@ fn the_folder_of_a_sweep_is_opened_and_finished() {
             fs::copy(&path, folder.join(path.file_name().expect("a file"))).expect("target/ can be written");
         }
         let ended = rcsim(&["explore", "--quiet", "--resume", path_text(&folder)]);
-        assert_eq!(ended.code, 0, "{release}: {}{}", ended.stdout, ended.stderr);
+        // Its scenario gives no `data`, so the upgrade step of 0.8 applies.
+        let depends_on_data = ended.code == 5 && ended.stdout.contains("the result depends on `data`");
+        assert!(ended.code == 0 || depends_on_data, "{release}: {}{}", ended.stdout, ended.stderr);
         let results = fs::read_to_string(folder.join("results.jsonl")).expect("it is there");
         assert_eq!(results.lines().count(), 6, "{release}: all seeds have a result");
     }

@@ -65,6 +65,7 @@ mod compatibility_0_7_library;
 mod conformance;
 mod crash_walk;
 mod determinism;
+mod doors;
 mod drawn;
 mod election_hooks;
 mod election_walk;

@@ -22,7 +22,13 @@ fn plans(replicas: u16) -> impl Strategy<Value = Case> {
     let rate = Rate { count: 20, per: Span::from_secs(1) };
     let client = Just(vec![ClientSpec { rate, ..ClientSpec::named("c1") }]);
     let timeline = strategies::timelines(FAULTS, 1..=6);
-    strategies::cases(strategies::topologies(3..=3, replicas..=replicas), settings, client, timeline)
+    let cases =
+        strategies::cases(strategies::topologies(3..=3, replicas..=replicas), settings, client, timeline);
+    // This is a search for bugs in the model, so it accepts every harm.
+    cases.prop_map(|mut case| {
+        case.scenario.generated = true;
+        case
+    })
 }
 
 fn hold_all(cases: u32, of: impl Strategy<Value = Case>) {

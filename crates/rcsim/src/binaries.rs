@@ -183,8 +183,12 @@ pub struct Run {
 /// [`Error::Failed`].
 pub fn run(scenario: &Scenario, options: &Options, servers: &Servers) -> Result<Run, Error> {
     check(scenario, servers)?;
-    let results = rcsim_runner::run_with_servers(scenario, options, &servers.selection, &|| true, &mut ());
-    results.map(|(summary, binaries)| Run { summary, binaries }).map_err(to_public_error)
+    let servers = &servers.selection;
+    let results = rcsim_runner::run_with_servers(scenario, options, servers, &|| true, &mut ());
+    let (mut summary, binaries) = results.map_err(to_public_error)?;
+    let inputs = rcsim_runner::RunInputs { scenario, options, servers };
+    rcsim_runner::judge(&mut summary, inputs, Default::default(), &|| true).map_err(to_public_error)?;
+    Ok(Run { summary, binaries })
 }
 
 fn check(scenario: &Scenario, servers: &Servers) -> Result<(), Error> {

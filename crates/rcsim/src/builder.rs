@@ -2,7 +2,7 @@
 
 use rcsim_protocol::settings::{Reason, Releases, SettingError};
 use rcsim_protocol::{ElectionHooks, Rule, Settings, Version};
-use rcsim_scenario::{ClientSpec, Diagnostics, Distribution, NodeOverride, Scenario, Wire, Zones};
+use rcsim_scenario::{ClientSpec, Diagnostics, Distribution, NodeOverride, Scenario, Size, Wire, Zones};
 
 use crate::{Error, Simulation, layout};
 
@@ -48,6 +48,20 @@ impl Builder {
     /// example.
     pub fn accept(mut self, name: &str) -> Builder {
         self.scenario.accept.push(name.to_owned());
+        self
+    }
+
+    /// Gives each shard this many keys with this total size in bytes, like the key `data` of a scenario. They slow down forks,
+    /// saves, loads and full syncs.
+    pub fn data(mut self, bytes: u64, keys: u64) -> Builder {
+        self.scenario.set_data(Size(bytes), keys);
+        self
+    }
+
+    /// States that the data are too small to matter, like `"data": "none"`. Otherwise a property whose cases restart or sync a
+    /// node must also hold with 2 GB in each shard.
+    pub fn without_data(mut self) -> Builder {
+        self.scenario.set_no_data();
         self
     }
 

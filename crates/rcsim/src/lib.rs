@@ -93,7 +93,7 @@ pub use failure::Failure;
 pub use rcsim_observe::{
     Attribution, Explanation, InvariantOutcome, Judgement, NodeView, Unjudged, WorldView,
 };
-pub use rcsim_runner::{Options, require_judged, run};
+pub use rcsim_runner::{Options, require_judged, run_and_judge as run};
 pub use rcsim_world::ExternalClient;
 pub use simulation::Simulation;
 pub use types::{LossCause, RespVersion, RunEnd};

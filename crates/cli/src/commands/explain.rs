@@ -8,8 +8,9 @@ use rcsim_observe::{Finding, Place, Record, Summary};
 use rcsim_report::brief::{SCREEN_LINES, SCREEN_WIDTH};
 use rcsim_report::human::joined;
 use rcsim_report::secrets::{Secrets, mask_json};
+use rcsim_report::verdict::doubts_in_words;
 use rcsim_report::{Interest, advice, wrap};
-use rcsim_runner::{FinishedRun, Keep, Options, SearchBudget};
+use rcsim_runner::{FinishedRun, Keep, Options, RunInputs, SearchBudget, Strictness};
 use rcsim_scenario::Scenario;
 
 use crate::commands::advice as tried_advice;
@@ -41,7 +42,10 @@ pub(crate) fn explain(arguments: &ExplainArguments, terminal: &Terminal) -> Resu
     let options = Options { keep: Keep::All, known_weaknesses, until_ns, ..Options::seeded(seed) };
     let go_on = || !interrupt::was_pressed();
     let spinner = Spinner::new("simulating", terminal);
-    let observed = interrupt::promptly(|go_on| ObservedRun::of(&scenario, &options, &servers, go_on))?;
+    let mut observed = interrupt::promptly(|go_on| ObservedRun::of(&scenario, &options, &servers, go_on))?;
+    let inputs = RunInputs { scenario: &scenario, options: &options, servers: &servers };
+    let strictness = Strictness { skips_assumptions: arguments.reruns == Some(0), ..Strictness::default() };
+    interrupt::promptly(|go_on| rcsim_runner::judge(&mut observed.summary, inputs, strictness, go_on))?;
     let inquiry = Inquiry {
         run: FinishedRun {
             scenario: &scenario,
@@ -53,6 +57,10 @@ pub(crate) fn explain(arguments: &ExplainArguments, terminal: &Terminal) -> Resu
         budget: arguments.reruns.map_or(SearchBudget::THOROUGH, |runs| SearchBudget::of_runs(runs as u64)),
         go_on: &go_on,
     };
+    // An explanation begins with a finding or a loss, and would not show why the run is inconclusive.
+    if let Some(doubts) = doubts_in_words(&observed.summary) {
+        spinner.note(&format!("the run is inconclusive: {}", Secrets::of(&observed.summary).masked(&doubts)));
+    }
     spinner.update("searching for the cause".to_owned());
     let answer =
         interrupt::promptly(|go_on| go_on().then(|| answer(arguments, inquiry, &spinner))).transpose()?;
@@ -75,6 +83,7 @@ pub(crate) fn explain(arguments: &ExplainArguments, terminal: &Terminal) -> Resu
         TableFormat::Json => {
             let mut object = answer.to_json();
             object["advice"] = advice::json(run);
+            object["verdict"] = run.verdict.name().into();
             mask_json(&mut object, &Secrets::of(run));
             terminal.exact(&format!("{object}\n"))?;
         }

@@ -31,7 +31,8 @@ pub(crate) fn first_run(terminal: &Terminal) -> Result<Exit, CommandError> {
         return run::run(&arguments, terminal);
     }
     let (scenario, seed) = source::scenario(&source::find(None)?, &arguments.common, terminal)?;
-    let summary = rcsim_runner::run(&scenario, &Options { keep: Keep::Story, ..Options::seeded(seed) });
+    let summary =
+        rcsim_runner::run_and_judge(&scenario, &Options { keep: Keep::Story, ..Options::seeded(seed) });
     let width = terminal.report_width();
     let rows = NEXT_STEPS.map(|[command, purpose]| vec![format!("  {command}"), purpose.to_owned()]);
     // The opening and the steps each have an empty line, and the steps a heading.

@@ -8,9 +8,9 @@ mod report;
 use std::cell::Cell;
 
 use rcsim_lab::Recording;
-use rcsim_observe::{BinaryReport, Summary, Verdict};
+use rcsim_observe::{BinaryReport, Summary};
 use rcsim_report::Interest;
-use rcsim_runner::{FinishedRun, Keep, Options, Servers};
+use rcsim_runner::{FinishedRun, Keep, Options, RunInputs, Servers, Strictness};
 use rcsim_scenario::{Scenario, Span};
 use rcsim_trace::TraceFormat;
 
@@ -34,15 +34,10 @@ pub(crate) fn run(arguments: &RunArguments, terminal: &Terminal) -> Result<Exit,
 
     let mut result = setup.execute(&mut files)?;
     let is_cut_short = !go_on() && result.summary.is_aborted;
-    interrupt::promptly(|go_on| setup.check_determinism(&mut result.summary, go_on))?;
     // If the files of the user's program cannot be saved, the report is still printed before that error.
     let saved = files.kept.take().map_or(Ok(()), |kept| kept.save(&mut result.summary, terminal));
-    interrupt::promptly(|go_on| setup.test_assumptions(&mut result.summary, go_on));
     if go_on() {
         interrupt::promptly(|go_on| setup.add_causes_and_advice(&mut result.summary, go_on));
-    } else {
-        // A rerun that was left out might have changed the verdict, so the run has not passed.
-        result.summary.verdict = result.summary.verdict.max(Verdict::Unknown);
     }
 
     let verdict = result.summary.verdict;
@@ -128,7 +123,7 @@ impl<'a> RunSetup<'a> {
         self.arguments.until.unwrap_or(self.scenario.until)
     }
 
-    /// Runs the scenario once, while it shows the progress and streams the traces.
+    /// Runs the scenario and judges it, while it shows the progress and streams the traces.
     fn execute(&self, files: &mut OutputFiles) -> Result<RunResult, CommandError> {
         let RunSetup { arguments, terminal, scenario, options, .. } = self;
         let watch = Stopwatch::start();
@@ -153,36 +148,41 @@ impl<'a> RunSetup<'a> {
         observers.end_progress();
         files.note_end(&ran, terminal)?;
         let (mut summary, binaries) = ran?;
-        if arguments.require_judged {
-            rcsim_runner::require_judged(&mut summary);
-        }
+        let wall_ms = watch.millis();
+        interrupt::promptly(|go_on| self.judge(&mut summary, go_on))?;
         observers.finish(&summary)?;
-        Ok(RunResult { summary, binaries, wall_ms: watch.millis(), recording: observers.recording })
+        Ok(RunResult { summary, binaries, wall_ms, recording: observers.recording })
     }
 
-    /// Repeats the run if `--twice` asks for that, or if a run with a user's program has failed.
-    fn check_determinism(&self, summary: &mut Summary, go_on: &dyn Fn() -> bool) -> Result<(), CommandError> {
-        // A user's program may not be deterministic, and then the printed command would not repeat its failure.
-        let is_in_doubt = self.scenario.runs_programs() && summary.verdict >= Verdict::Liveness;
-        if (self.arguments.twice || is_in_doubt) && go_on() {
-            // The second run keeps different records, because that must make no difference.
-            let keep = if self.options.keep == Keep::All { Keep::Story } else { Keep::All };
-            let options = Options { keep, ..self.options };
-            let (again, _) = Spinner::during("repeating the run", self.terminal, || {
-                rcsim_runner::run_with_servers(&self.scenario, &options, &self.servers, go_on, &mut ())
-            })?;
-            if go_on() {
-                compare(summary, &again, self.terminal);
+    /// Makes the further runs on which the verdict depends. No option of the report leaves them out.
+    fn judge(&self, summary: &mut Summary, go_on: &dyn Fn() -> bool) -> Result<(), CommandError> {
+        let RunSetup { arguments, terminal, scenario, options, servers, .. } = self;
+        let strictness = Strictness {
+            repeats: arguments.twice,
+            requires_judged: arguments.require_judged,
+            skips_assumptions: false,
+        };
+        let step = if strictness.repeats(summary, scenario) {
+            "repeating the run"
+        } else {
+            "testing the assumptions"
+        };
+        Spinner::during(step, terminal, || {
+            rcsim_runner::judge(summary, RunInputs { scenario, options, servers }, strictness, go_on)
+        })?;
+
+        let first = &summary.fingerprint;
+        match &summary.judgement().second_fingerprint {
+            Some(second) if second == first => {
+                terminal.note(&format!("both runs have the fingerprint {first}"))
             }
+            Some(second) => {
+                terminal
+                    .error(&format!("two runs of the same input have the fingerprints {first} and {second}"));
+            }
+            None => {}
         }
         Ok(())
-    }
-
-    /// Repeats a passing run with other values for what the scenario does not give. The verdict depends on that, so no option
-    /// of the report leaves it out.
-    fn test_assumptions(&self, summary: &mut Summary, go_on: &dyn Fn() -> bool) {
-        let _spinner = Spinner::new("testing the assumptions", self.terminal);
-        rcsim_runner::test_assumptions(summary, &self.scenario, &self.options, &self.servers, go_on);
     }
 
     /// Searches for the causes of a failure and tries other settings, but only if the report will show the results.
@@ -256,18 +256,6 @@ fn keep(arguments: &RunArguments, level: Option<Interest>) -> Keep {
 /// Whether the output says which keys were linearizable. That check adds much to the time of a long run.
 fn shows_history(arguments: &RunArguments, level: Option<Interest>) -> bool {
     arguments.format != RunFormat::Human || arguments.html.is_some() || level > Some(Interest::Story)
-}
-
-/// Compares the fingerprints of two identical runs. If they differ, this overrides every other verdict.
-fn compare(summary: &mut Summary, again: &Summary, terminal: &Terminal) {
-    let first = &summary.fingerprint;
-    let second = &again.fingerprint;
-    if first == second {
-        terminal.note(&format!("both runs have the fingerprint {first}"));
-    } else {
-        terminal.error(&format!("two runs of the same input have the fingerprints {first} and {second}"));
-        summary.verdict = Verdict::Nondeterministic;
-    }
 }
 
 #[cfg(test)]

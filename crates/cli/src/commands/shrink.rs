@@ -3,9 +3,9 @@
 use std::sync::atomic::Ordering;
 
 use rcsim_explore::gate::{Builds, Side, Unshrinkable};
-use rcsim_explore::outcome::GroupedFinding;
+use rcsim_explore::outcome::{GroupedFinding, RunConclusion};
 use rcsim_explore::pin::pinned;
-use rcsim_explore::shrink::{choose, is_drawn_expectation, run_once};
+use rcsim_explore::shrink::{choose, is_drawn_expectation, judge_once};
 use rcsim_explore::{NeededFaults, ScenarioSize, SeedResult, Shrink, ShrinkStop, Shrunk};
 use rcsim_observe::Verdict;
 use rcsim_protocol::RuleSet;
@@ -76,11 +76,10 @@ fn keeping_finding(
 ) -> Result<Smallest, CommandError> {
     let known_weaknesses = arguments.known_weaknesses.into();
     let pulse = Spinner::new("shrinking", terminal);
-    let Some(first) = run_once(scenario, known_weaknesses, &servers, go_on)? else { return Ok(None) };
+    let Some(first) = judge_once(scenario, known_weaknesses, &servers, go_on)? else { return Ok(None) };
     let found = chosen(&first, arguments.finding.as_deref())?;
     if scenario.runs_programs() {
-        let Some(second) = run_once(scenario, known_weaknesses, &servers, go_on)? else { return Ok(None) };
-        if second.fingerprint != first.fingerprint {
+        if first.ended == RunConclusion::Judged(Verdict::Nondeterministic) {
             return Err(CommandError::Message(format!(
                 "two runs with seed {} differ, so the scenario cannot be shrunk; {WHY_RUNS_DIFFER}",
                 first.seed
@@ -154,7 +153,7 @@ pub(crate) fn pin(arguments: &PinArguments, terminal: &Terminal) -> Result<Exit,
     let out = Destination::open(&arguments.folder.join(format!("{}.json", arguments.name)), OutputKind::New)?;
     let run = |scenario: &Scenario| {
         let _spinner = Spinner::new("simulating", terminal);
-        interrupt::promptly(|go_on| run_once(scenario, KnownWeaknesses::Allow, &servers, go_on))
+        interrupt::promptly(|go_on| judge_once(scenario, KnownWeaknesses::Allow, &servers, go_on))
     };
     let too_soon = || {
         terminal.interrupted("nothing was written");
@@ -173,7 +172,8 @@ pub(crate) fn pin(arguments: &PinArguments, terminal: &Terminal) -> Result<Exit,
                 signature.id
             )));
         }
-        let others: Vec<String> = again.findings.iter().map(GroupedFinding::title).collect();
+        let others =
+            Vec::from_iter(again.findings.iter().map(GroupedFinding::title).chain(again.doubts.clone()));
         let ended = again.ended.word();
         let others = others.join("; ");
         return Err(CommandError::Message(format!(
@@ -198,9 +198,15 @@ fn chosen<'a>(outcome: &'a SeedResult, id: Option<&str>) -> Result<&'a GroupedFi
     }
     let shown: Vec<String> = outcome.findings.iter().map(GroupedFinding::title).collect();
     Err(CommandError::Message(match (id, shown.is_empty()) {
-        (_, true) => {
-            format!("the run with seed {} has no finding; choose another seed with --seed", outcome.seed)
-        }
+        (_, true) => match &outcome.doubts {
+            Some(doubts) => format!(
+                "the run with seed {} has no finding to keep, but is inconclusive: {doubts}; `rcsim run` prints the next step",
+                outcome.seed
+            ),
+            None => {
+                format!("the run with seed {} has no finding; choose another seed with --seed", outcome.seed)
+            }
+        },
         (Some(id), false) => format!("the run has no finding {id}; it has {}", shown.join("; ")),
         (None, false) => unreachable!("one of its findings would have been chosen"),
     }))

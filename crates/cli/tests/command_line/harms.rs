@@ -12,6 +12,7 @@ fn scenario(keys: Value) -> Value {
         "name": "x",
         "cluster": { "settings": { "cluster-node-timeout": "1s" } },
         "clients": [{ "name": "app", "rate": "20/s" }],
+        "data": "none",
         "until": "20s",
     });
     for (key, value) in keys.as_object().expect("an object") {
@@ -51,6 +52,11 @@ fn cases() -> Vec<(&'static str, Value, Value)> {
             json!([{ "at": "1s", "crash": "n4" }, { "at": "2s", "restart": "n4", "settings": { "port": port } }]),
         )
     };
+    // In a quiet cluster, a replica that never syncs would be a finding too.
+    let under_faults = |masterauth| {
+        let settings = json!({ "cluster-node-timeout": "5s", "appendonly": "yes", "requirepass": "pw", "masterauth": masterauth });
+        json!({ "cluster": { "settings": settings }, "clients": [], "nemesis": { "faults": { "crash": 1 } }, "until": "100s" })
+    };
     let crashed = |length| timeline(json!([{ "at": "5s", "crash": "n1", "for": length }]));
     vec![
         (
@@ -72,11 +78,7 @@ fn cases() -> Vec<(&'static str, Value, Value)> {
         ("failing-client", client("wrong"), client("pw")),
         ("stopped-node", restarted("60000"), restarted("6379")),
         ("lone-node", emptied("empty"), emptied("kept")),
-        (
-            "unlinked-replica",
-            json!({ "cluster": with_password(""), "clients": [] }),
-            json!({ "cluster": with_password("pw"), "clients": [] }),
-        ),
+        ("unlinked-replica", under_faults(""), under_faults("pw")),
         ("lost-data", crashed("200ms"), crashed("10s")),
     ]
 }
@@ -152,6 +154,41 @@ fn a_limit_on_lost_writes_counts_the_keys_of_the_data_set() {
     let wiped = with_crash_for("200ms");
     assert!(wiped["exit"] == 1 && wiped["verdict_text"].to_string().contains("1,000 keys"), "{wiped}");
     assert_eq!(with_crash_for("10s")["exit"], 0);
+}
+
+#[test]
+fn a_limit_on_lost_writes_counts_a_write_of_the_timeline_that_was_undone() {
+    let with_save_at = |at| {
+        report(&scenario(json!({
+            "cluster": { "replicas": 0 },
+            "timeline": [
+                { "at": "1s", "cli": "-c -h n1 SET b old" },
+                { "at": "3s", "cli": "-c -h n1 SET b new" },
+                { "at": at, "cli": "-h n1 SAVE" },
+                { "at": "5s", "crash": "n1", "for": "1s" },
+            ],
+            "clients": [],
+            "expect": [{ "lost-acknowledged-writes": 0 }],
+        })))
+    };
+    assert_eq!(with_save_at("2s")["exit"], 1);
+    assert_eq!(with_save_at("4s")["exit"], 0);
+}
+
+#[test]
+fn an_undone_write_of_the_timeline_is_a_harm_unless_it_never_reached_the_successor() {
+    let with_fault = |fault: Value| {
+        let set = |at, value| json!({ "at": at, "command": { "node": "n1", "argv": ["SET", "b", value] } });
+        let timeline = json!([set("1s", "old"), command("n1", "SAVE"), set("3100ms", "new"), fault]);
+        report(&scenario(json!({ "timeline": timeline, "clients": [] })))
+    };
+    let cut_off =
+        with_fault(json!({ "at": "3s", "partition": [["n1"], ["n2", "n3", "n4", "n5", "n6"]], "for": "8s" }));
+    assert_eq!((&cut_off["exit"], &cut_off["answer"]["lost_keys"]), (&json!(0), &json!(1)));
+    assert_eq!(
+        harms(&with_fault(json!({ "at": "4s", "crash": "n1", "for": "100ms" })), false),
+        ["lost-data"]
+    );
 }
 
 #[test]

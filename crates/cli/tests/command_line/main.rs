@@ -64,6 +64,7 @@ mod compose_projects;
 #[cfg(unix)]
 mod consistency;
 mod documented;
+mod doors;
 mod earlier_versions;
 mod earned;
 mod encodings;

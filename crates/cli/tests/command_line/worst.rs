@@ -93,9 +93,11 @@ fn an_outage_has_its_fault_and_what_the_failover_lacked() {
 
 #[test]
 fn a_stale_replica_has_the_reason_for_its_missing_link() {
-    let timeline = json!([{ "at": "3s", "crash": "n1" }]);
-    let texts = ["[crash-1]", "n4 cannot start an election", "the master refused to sync"];
-    assert_begins_with(&scenario(json!({ "requirepass": "secret" }), timeline), &[], &texts);
+    let password = json!({ "at": "500ms", "cli": "-h n1 CONFIG SET requirepass secret" });
+    let timeline =
+        json!([password, { "at": "1s", "crash": "n4", "for": "1s" }, { "at": "3s", "crash": "n1" }]);
+    let texts = ["[crash-1]", "[crash-2]", "n4 cannot start an election", "the master refused to sync"];
+    assert_begins_with(&scenario(json!({}), timeline), &[], &texts);
 }
 
 #[test]

@@ -56,11 +56,11 @@ impl Iterator for Batches<'_> {
     }
 }
 
-/// The results of the cases in order, up to and including the first error.
+/// The results of the cases in order, up to and including the first error. `run` also gets the index of a case.
 pub(super) fn run_in_order<T: Send, E: Send>(
     cases: &[Case],
     jobs: usize,
-    run: &(dyn Fn(&Case) -> Result<T, E> + Sync),
+    run: &(dyn Fn(usize, &Case) -> Result<T, E> + Sync),
 ) -> Vec<Result<T, E>> {
     let next = AtomicUsize::new(0);
     let first_error = AtomicUsize::new(usize::MAX);
@@ -71,7 +71,7 @@ pub(super) fn run_in_order<T: Send, E: Send>(
             if index >= cases.len() || index > first_error.load(Ordering::Relaxed) {
                 return results;
             }
-            let result = run(&cases[index]);
+            let result = run(index, &cases[index]);
             if result.is_err() {
                 first_error.fetch_min(index, Ordering::Relaxed);
             }

@@ -66,10 +66,8 @@ pub fn hold(case: &Case) -> Result<Summary, Failure> {
     if let Err(errors) = layout::validate(&scenario) {
         panic!("the case is not valid:\n{errors}");
     }
-    let summary = rcsim_runner::run(&scenario, &Options { operations: true, ..Options::seeded(case.seed) });
-    let has_passed =
-        summary.verdict == Verdict::Passed || scenario.generated && lacks_only_a_subject(&summary);
-    if !has_passed {
+    let summary = crate::run(&scenario, &Options { operations: true, ..Options::seeded(case.seed) });
+    if !has_held(&scenario, &summary) {
         return Err(Failure::new(None, summary, &scenario, UsedServers::default()));
     }
     keep_spare_report(&|text| Failure::new(Some(text), summary.clone(), &scenario, UsedServers::default()));
@@ -94,8 +92,7 @@ pub fn hold_with(
         let servers = UsedServers { report: run.binaries.clone(), options: servers.to_options() };
         Failure::new(assertion, run.summary.clone(), &scenario, servers)
     };
-    let is_among_many = scenario.generated && lacks_only_a_subject(&run.summary);
-    if run.summary.verdict != Verdict::Passed && !is_among_many {
+    if !has_held(&scenario, &run.summary) {
         return Err(failure(None).into());
     }
     keep_spare_report(&|text| failure(Some(text)));
@@ -103,7 +100,13 @@ pub fn hold_with(
     Ok(run)
 }
 
-/// Combines strategies for clusters, settings, clients and faults.
+/// A case with generated faults, which are optional, is one among many. So it may lack what an expectation needs.
+fn has_held(scenario: &Scenario, run: &Summary) -> bool {
+    let is_among_many = scenario.generated || scenario.timeline.iter().any(|entry| !entry.must_fire);
+    run.verdict == Verdict::Passed || is_among_many && lacks_only_a_subject(run)
+}
+
+/// Combines strategies for clusters, settings, clients and faults. As in a scenario file, a case with a harm does not pass.
 pub fn cases(
     topology: impl Strategy<Value = Topology>,
     settings: impl Strategy<Value = Settings>,
@@ -122,7 +125,6 @@ pub fn cases(
         }
         scenario.clients = clients;
         scenario.until = Span::ZERO;
-        scenario.generated = true;
         scenario.seed = Some(seed);
         timeline.declare_hosts(&mut scenario);
         (Case { scenario, seed }, Some(timeline))
@@ -183,14 +185,22 @@ pub fn repeatable(cases: impl Strategy<Value = Case>) -> impl Strategy<Value = C
 pub fn small() -> impl Strategy<Value = Case> {
     let families = [Family::Crash, Family::Pause, Family::Isolate, Family::Slow];
     let faults = prop_oneof![5 => timelines(&families, 1..=2), 1 => isolated_masters(1..=1)];
-    cases(topologies(3..=3, 1..=1), settings(), workloads(0..=1), faults)
+    search(cases(topologies(3..=3, 1..=1), settings(), workloads(0..=1), faults))
+}
+
+/// Marks cases as a search for unknown bugs, which accepts every harm.
+fn search(cases: impl Strategy<Value = Case>) -> impl Strategy<Value = Case> {
+    cases.prop_map(|mut case| {
+        case.scenario.generated = true;
+        case
+    })
 }
 
 /// Every kind of fault, up to ten actions, on three to five masters with one or two replicas each and up to three
 /// clients. Each case leaves out some kinds.
 pub fn nemesis() -> impl Strategy<Value = Case> {
     let timeline = swarms(&Family::ALL, 1..=10);
-    cases(topologies(3..=5, 1..=2), settings(), workloads(0..=3), timeline)
+    search(cases(topologies(3..=5, 1..=2), settings(), workloads(0..=3), timeline))
 }
 
 /// The scenarios of `rcsim explore library/nemesis`, for servers of this version: random clusters, settings, clients,

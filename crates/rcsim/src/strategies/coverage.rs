@@ -26,8 +26,10 @@ pub enum Covered {
 pub struct Coverage {
     cases: usize,
     counts: BTreeMap<Covered, usize>,
-    /// The cases that ended with slots down or had a crash, and passed because they are generated.
+    /// The cases that ended with slots down or had a crash, and passed because they accept that.
     harmed_cases: usize,
+    /// The cases that may rest on an assumed value, and were not repeated with another.
+    untested_cases: usize,
     /// Whether a case has had a fault, and whether one has had an effect.
     has_faults: bool,
     has_effective_faults: bool,
@@ -61,6 +63,7 @@ impl Coverage {
             cases: 1,
             counts: Covered::ALL.map(|what| (what, usize::from(what.is_in(summary)))).into(),
             harmed_cases: usize::from(has_crash || summary.impact.is_still_without_writes()),
+            untested_cases: usize::from(summary.impact.assumptions.iter().any(|it| it.is_untested())),
             has_faults: !summary.faults.is_empty(),
             has_effective_faults: summary.faults.iter().any(FaultLedger::fired),
             excused: excused.collect(),
@@ -79,6 +82,7 @@ impl Coverage {
     pub(super) fn join(&mut self, other: Coverage) {
         self.cases += other.cases;
         self.harmed_cases += other.harmed_cases;
+        self.untested_cases += other.untested_cases;
         self.has_faults |= other.has_faults;
         self.has_effective_faults |= other.has_effective_faults;
         for (what, count) in other.counts {
@@ -129,6 +133,9 @@ impl fmt::Display for Coverage {
         write!(formatter, "of {}, there was {}", counted(self.cases, "case"), counts.join(", "))?;
         if self.harmed_cases > 0 {
             write!(formatter, "; {} ended in an outage or had a crash", counted(self.harmed_cases, "case"))?;
+        }
+        if self.untested_cases > 0 {
+            write!(formatter, "; assumptions were not tested in {}", counted(self.untested_cases, "case"))?;
         }
         let excused = self.excused.iter().map(|((invariant, weakness), count)| {
             format!("{invariant} by W-{weakness} in {}", counted(*count, "case"))

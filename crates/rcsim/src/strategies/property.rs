@@ -7,7 +7,7 @@ use proptest::prelude::*;
 use proptest::strategy::ValueTree;
 use proptest::test_runner::{Config, RngSeed, TestRunner, contextualize_config};
 use rcsim_protocol::{ElectionHooks, Rule};
-use rcsim_runner::KnownWeaknesses;
+use rcsim_runner::{CASES_WITH_TESTED_ASSUMPTIONS, KnownWeaknesses};
 use rcsim_scenario::{Count, Expectation, LostWrites, OutageLimits, Span, SpanBounds};
 
 use super::batches::{Batches, run_in_order};
@@ -132,6 +132,23 @@ impl Property {
         self.expecting("loses at most", LostWrites { count, ..LostWrites::NONE }.into())
     }
 
+    /// Accepts a harm or a known weakness in every case, like the key `accept` of a scenario.
+    pub fn accept(self, name: &str) -> Property {
+        let name = name.to_owned();
+        self.changing(move |case| {
+            // A saved case has it already.
+            if !case.scenario.accept.contains(&name) {
+                case.scenario.accept.push(name.clone());
+            }
+        })
+    }
+
+    /// States that the data are too small to matter, like `"data": "none"` in a scenario. Otherwise those of the first 20 cases that
+    /// restart or sync a node must also hold with 2 GB in each shard.
+    pub fn without_data(self) -> Property {
+        self.changing(|case| case.scenario.set_no_data())
+    }
+
     /// Makes the test fail unless this happens in at least one case.
     pub fn needs(mut self, what: Covered) -> Property {
         self.needs.push(what);
@@ -205,8 +222,9 @@ impl Property {
     /// # Errors
     /// A case is invalid or has panicked, or the stock runs lack what the property [`needs`](Self::needs).
     pub fn compare(&self, hooks: &ElectionHooks) -> Result<Comparison, PropertyError> {
-        let claims = Mutex::new(Claims { keeps_all_events: true, ..self.claims.clone() });
-        let measure = |case: &Case| match copy_of(&claims).try_case(case) {
+        let claims =
+            Mutex::new(Claims { keeps_all_events: true, skips_assumptions: true, ..self.claims.clone() });
+        let measure = |_, case: &Case| match copy_of(&claims).try_case(case) {
             Trial::Passed(summary) => Ok((Figures::of_case(&summary, false), Coverage::of(&summary))),
             Trial::Failed { summary, .. } => Ok((Figures::of_case(&summary, true), Coverage::of(&summary))),
             other => Err((Box::new(case.clone()), other)),
@@ -299,13 +317,17 @@ impl Property {
     fn search(&self, coverage: &mut Coverage) -> Result<(), PropertyError> {
         let strategy = repeatable(self.strategy.clone()).boxed();
         let claims = Mutex::new(self.claims.clone());
-        let judge = |case: &Case| match copy_of(&claims).try_case(case) {
-            Trial::Passed(summary) => Ok(Coverage::of(&summary)),
-            other => Err(other),
-        };
 
         for batch in self.batches(&strategy) {
             let batch = batch.map_err(PropertyError::not_judged)?;
+            let earlier_cases = coverage.cases();
+            let judge = |index: usize, case: &Case| {
+                let skips_assumptions = (earlier_cases + index) as u64 >= CASES_WITH_TESTED_ASSUMPTIONS;
+                match (Claims { skips_assumptions, ..copy_of(&claims) }).try_case(case) {
+                    Trial::Passed(summary) => Ok(Coverage::of(&summary)),
+                    other => Err(other),
+                }
+            };
             for (result, mut runner) in
                 run_in_order(&batch.cases, self.job_count(), &judge).into_iter().zip(batch.runners)
             {
@@ -337,13 +359,14 @@ impl Property {
     fn shrink(&self, mut smallest: Trial, tree: &mut dyn ValueTree<Value = Case>) -> PropertyError {
         let mut case = tree.current();
         let runs = if matches!(smallest, Trial::Invalid(_)) { 0 } else { self.config().max_shrink_iters() };
+        let claims = Claims { skips_assumptions: !smallest.rests_on_assumption(), ..self.claims.clone() };
         let mut has_failed = true;
         for _ in 0..runs {
             if !(if has_failed { tree.simplify() } else { tree.complicate() }) {
                 break;
             }
             let candidate = tree.current();
-            let trial = self.claims.clone().try_case(&candidate);
+            let trial = claims.clone().try_case(&candidate);
             has_failed = trial.fails_like(&smallest);
             if has_failed {
                 smallest = trial;

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use rcsim_observe::outcome::ExpectationOutcome;
 use rcsim_observe::{Doubt, Summary, Verdict, WorldView};
-use rcsim_runner::{Keep, KnownWeaknesses, Options};
+use rcsim_runner::{Keep, KnownWeaknesses, Options, Strictness};
 
 use super::{Case, FinishedRun};
 use crate::foreign_cases::catch_quietly;
@@ -21,6 +21,8 @@ pub(super) struct Claims {
     pub(super) known_weaknesses: KnownWeaknesses,
     /// Whether all events are kept even if no check needs them.
     pub(super) keeps_all_events: bool,
+    /// Whether a case that passes is not repeated with other values for what its scenario does not give.
+    pub(super) skips_assumptions: bool,
 }
 
 /// The result of one case.
@@ -71,8 +73,9 @@ impl Claims {
             violation.is_none()
         };
         let mut failed_check = None;
-        let summary = rcsim_runner::run_watched(
-            &case.scenario_to_hold(),
+        let scenario = case.scenario_to_hold();
+        let mut summary = rcsim_runner::run_watched(
+            &scenario,
             &options,
             if has_invariants { Some(&mut watch) } else { None },
             &mut |summary, world| {
@@ -82,6 +85,10 @@ impl Claims {
                 );
             },
         );
+
+        let skips_assumptions = self.skips_assumptions || violation.is_some() || failed_check.is_some();
+        let strictness = Strictness { skips_assumptions, ..Strictness::default() };
+        rcsim_runner::judge_on_model(&mut summary, &scenario, &options, strictness, &|| true);
 
         let summary = Box::new(summary);
         let of_invariant = violation.map(|it| (Culprit::Invariant(it.invariant), it.message));
@@ -96,6 +103,12 @@ impl Claims {
 }
 
 impl Trial {
+    /// Whether the case has failed only because it rests on an assumed value.
+    pub(super) fn rests_on_assumption(&self) -> bool {
+        let is_assumption = |doubt: &Doubt| matches!(doubt, Doubt::Assumption(_));
+        matches!(self, Trial::Failed { summary, .. } if summary.judgement().doubts.iter().any(is_assumption))
+    }
+
     /// A smaller case that fails in another way would hide the failure that was found.
     pub(super) fn fails_like(&self, other: &Trial) -> bool {
         match (self, other) {

@@ -39,6 +39,11 @@ pub struct TestedAssumption {
 }
 
 impl TestedAssumption {
+    /// Whether a rerun was left out, or gave no result.
+    pub fn is_untested(&self) -> bool {
+        self.ends.iter().any(|end| end.figures.is_err())
+    }
+
     /// The end at which the run fails, if other seeds have confirmed that.
     pub fn refutation(&self) -> Option<(&TriedEnd, &EndFailure)> {
         let mut failures = self.ends.iter().filter_map(|end| Some((end, end.failure.as_ref()?)));

@@ -67,7 +67,7 @@ pub struct Impact {
     pub competing_elections: Option<CompetingElections>,
     /// The most that a master wrote during one full sync, in percent of its replica's output buffer.
     pub fullest_sync_percent: u64,
-    /// The values that the scenario does not give although they matter in this run, if the run was repeated with others.
+    /// The values that the scenario does not give although they matter in this run, and what reruns with others have shown.
     pub assumptions: Vec<TestedAssumption>,
     /// The keys that masters have evicted; `None` if there are none.
     pub evictions: Option<Evictions>,

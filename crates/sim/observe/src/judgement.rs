@@ -18,6 +18,8 @@ pub struct Judgement {
     pub doubts: Vec<Doubt>,
     /// The harms that do not count because the scenario lists them under `accept`, or is a search for unknown bugs.
     pub accepted: Vec<RunHarm>,
+    /// The fingerprint of a second run with the same input; `None` if there was none.
+    pub second_fingerprint: Option<String>,
 }
 
 impl Judgement {

@@ -84,6 +84,7 @@ fn judged(mut run: Summary, unjudged: Vec<Unjudged>, attributions: Vec<Attributi
     }
     run.judgement = Judgement {
         accepted: Vec::new(),
+        second_fingerprint: None,
         invariants: ["S1", "S3", "L1"].map(|id| (id, Some(Examined::one(Subject::Events)))).into(),
         unjudged,
         attributions,

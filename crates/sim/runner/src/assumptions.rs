@@ -5,14 +5,18 @@
 
 mod table;
 
+use std::mem::take;
+
 use rcsim_observe::assumption::{AssumedValue, EndFailure, RerunFigures, TestedAssumption, TriedEnd};
-use rcsim_observe::{Doubt, Finding, RunHarm, Summary, Verdict};
-use rcsim_scenario::{Budget, RunEnd, Scenario};
+use rcsim_observe::{Doubt, Finding, FindingKind, RunHarm, Summary, Verdict};
+use rcsim_scenario::{Budget, Expectation, LostWrites, RunEnd, Scenario, Span};
 use rcsim_world::Servers;
 
+use crate::expectations::expectation_of_finding;
+use crate::judging::RunInputs;
 use crate::options::{Keep, Options};
 use crate::run::run_with_servers;
-use crate::verdict::{excuse, gravity, verdict};
+use crate::verdict::{add_doubt, excuse, gravity};
 use table::{ASSUMPTIONS, End};
 
 /// A failure is confirmed once so many further seeds fail at that end, and pass with the default.
@@ -25,41 +29,53 @@ const MOST_FURTHER_SEEDS: u64 = 6;
 const EVENT_FACTOR: u64 = 3;
 const SPARE_EVENTS: u64 = 10_000_000;
 
-/// The seeds of a sweep or a comparison whose assumptions are tested are its first ones. With a nemesis there are more of
-/// them, because each has other faults.
+/// Runs with random faults differ more, so a sweep or a property tests the assumptions of so many of them.
+pub const CASES_WITH_TESTED_ASSUMPTIONS: u64 = 20;
+
+/// The seeds of a sweep or a comparison whose assumptions are tested are its first ones.
 pub fn seeds_with_tested_assumptions(scenario: &Scenario) -> u64 {
-    if scenario.nemesis.is_some() { 20 } else { 3 }
+    if scenario.nemesis.is_some() { CASES_WITH_TESTED_ASSUMPTIONS } else { 3 }
 }
 
-/// Tests the assumptions of a run that has passed, and makes it inconclusive if one of them decides that. `scenario` is the one
-/// that was run. Nothing happens to a run that touches no assumption, and to a generated one.
-pub fn test_assumptions(
-    run: &mut Summary,
-    scenario: &Scenario,
-    options: &Options,
-    servers: &Servers,
-    go_on: &dyn Fn() -> bool,
-) {
-    if run.verdict != Verdict::Passed || scenario.draws_everything() || scenario.is_generated() {
+/// The values on which a run that has passed may rest, before any rerun. A search for unknown bugs has none, because nobody
+/// runs its cluster, and only its goals decide an exercise.
+pub(crate) fn untested_assumptions(plan: &Scenario, run: &Summary) -> Vec<TestedAssumption> {
+    if plan.is_generated() || plan.exercise.is_some() {
+        return Vec::new();
+    }
+    let untried = |End { words, overrides }| TriedEnd {
+        words,
+        overrides,
+        figures: Err("this run was not repeated"),
+        failure: None,
+    };
+    let touched = ASSUMPTIONS.iter().filter(|row| !plan.gives(row.value) && (row.matters)(plan, run));
+    let untested = touched.map(|row| TestedAssumption {
+        value: row.value,
+        how_to_measure: row.how_to_measure,
+        own: figures(run),
+        ends: (row.ends)(plan).into_iter().map(untried).collect(),
+    });
+    untested.collect()
+}
+
+/// Tests the assumptions of a run that has passed, and makes it inconclusive if one of them decides that.
+pub(crate) fn test_assumptions(run: &mut Summary, inputs: RunInputs<'_>, go_on: &dyn Fn() -> bool) {
+    if run.verdict != Verdict::Passed || run.impact.assumptions.is_empty() {
         return;
     }
-    let touched = ASSUMPTIONS.iter().filter(|row| !scenario.gives(row.value) && (row.matters)(scenario, run));
-    let mut tested = Vec::new();
-    for row in touched {
-        // Further seeds get the same faults.
-        let plan = crate::plan(scenario, run.seed);
-        let reruns = Reruns { value: row.value, plan: &plan, original: run, options, servers, go_on };
-        tested.push(TestedAssumption {
-            value: row.value,
-            how_to_measure: row.how_to_measure,
-            own: figures(run),
-            ends: (row.ends)(&plan).into_iter().map(|end| reruns.try_end(end)).collect(),
-        });
+    let RunInputs { scenario, options, servers } = inputs;
+    // Further seeds get the same faults.
+    let plan = &crate::plan(scenario, run.seed);
+    let mut assumptions = take(&mut run.impact.assumptions);
+    for assumption in &mut assumptions {
+        let reruns = Reruns { value: assumption.value, plan, original: run, options, servers, go_on };
+        assumption.ends = take(&mut assumption.ends).into_iter().map(|end| reruns.try_end(end)).collect();
     }
-    let refuted = tested.iter().filter(|it| it.refutation().is_some());
-    run.judgement.doubts.extend(refuted.map(|it| Doubt::Assumption(it.value)));
-    run.impact.assumptions = tested;
-    run.verdict = verdict(scenario, options, &run.findings, &run.judgement.doubts);
+    for refuted in assumptions.iter().filter(|it| it.refutation().is_some()) {
+        add_doubt(run, Doubt::Assumption(refuted.value));
+    }
+    run.impact.assumptions = assumptions;
 }
 
 /// The reruns for one value.
@@ -73,7 +89,7 @@ struct Reruns<'a> {
 }
 
 impl Reruns<'_> {
-    fn try_end(&self, End { words, mut overrides }: End) -> TriedEnd {
+    fn try_end(&self, TriedEnd { words, mut overrides, .. }: TriedEnd) -> TriedEnd {
         // Data make a replica sync for longer than a fixed end allows.
         if self.value == AssumedValue::Data && self.plan.end() == RunEnd::Until {
             overrides.push(("end".to_owned(), RunEnd::Judged.word().to_owned()));
@@ -123,8 +139,11 @@ impl Reruns<'_> {
 
     /// How a rerun has failed, as a clause; `None` if it has not.
     fn failure(&self, run: &Summary) -> Option<String> {
-        let counts =
-            |it: &&Finding| gravity(it) >= Verdict::Liveness && excuse(self.plan, self.options, it).is_none();
+        let counts = |it: &&Finding| {
+            gravity(it) >= Verdict::Liveness
+                && excuse(self.plan, self.options, it).is_none()
+                && is_about_cost(self.plan, it, run)
+        };
         let counting = run.findings.iter().filter(counts);
         if let Some(finding) = counting.min_by_key(|it| (it.facts.shortfall.is_none(), it.facts.rank)) {
             return Some(match &finding.facts.shortfall {
@@ -156,6 +175,24 @@ impl Reruns<'_> {
         // If every seed fails at that end, the one pass is no better evidence for having been lucky with the default too.
         failure.is_confirmed |= failure.failed_seeds > MOST_FURTHER_SEEDS;
         failure
+    }
+}
+
+/// Whether a finding says that the run took too long or lost too much. A rerun is asked nothing else: with other values,
+/// a timed command may meet a node that is still loading, and events happen more or less often.
+fn is_about_cost(plan: &Scenario, finding: &Finding, run: &Summary) -> bool {
+    match expectation_of_finding(plan, finding) {
+        None => finding.kind == FindingKind::Liveness,
+        Some(Expectation::Eventually { .. } | Expectation::Availability { .. }) => true,
+        Some(Expectation::LongestOutage { limits, .. } | Expectation::TimeDown { limits, .. }) => {
+            let exceeds = |most: Span| run.impact.down_ns().is_some_and(|down_ns| down_ns > most.as_nanos());
+            limits.0.at_least.is_none() || limits.0.at_most.is_some_and(exceeds)
+        }
+        Some(Expectation::LostAcknowledgedWrites(LostWrites { count, .. })) => {
+            let lost = (run.losses.len() + run.late_writes.len()) as u64 + run.impact.lost_data().keys;
+            count.at_least == 0 || count.at_most.is_some_and(|most| lost > most)
+        }
+        Some(_) => false,
     }
 }
 

@@ -94,7 +94,8 @@ impl JudgedRun {
         unix_ms: Option<i64>,
         servers: &Servers,
     ) -> Result<JudgedRun, ServerError> {
-        let scenario = Scenario { expect: Vec::new(), ..crate::plan_for(scenario, seed, servers)? };
+        let scenario =
+            Scenario { expect: Vec::new(), is_steered: true, ..crate::plan_for(scenario, seed, servers)? };
         let options = Options { keep: Keep::All, operations: true, ..Options::seeded(seed) };
         let mut run = JudgedRun::new(start_with_servers(&scenario, seed, unix_ms, servers)?, options);
         run.notify_checkers(&mut ());

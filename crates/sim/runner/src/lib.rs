@@ -6,6 +6,7 @@
 //! |---|---|
 //! | [`JudgedRun`] | the loop that executes and judges a run, for the command, the lab, the library and the gateway |
 //! | [`run()`] | drives that loop from the start of a scenario to its end |
+//! | [`judge()`] | completes the verdict of a run by further runs, for every caller that shows it |
 //! | `judge` | all invariant checkers, the lost writes and the recovery checker |
 //! | `cluster_faults` | which faults disturb the cluster, and for how long after their end |
 //! | `verdict` | which findings count, and when a run has not earned a pass |
@@ -43,6 +44,7 @@ mod gaps;
 mod impact;
 mod judge;
 mod judged_run;
+mod judging;
 mod lesson;
 pub mod nemesis;
 pub mod options;
@@ -57,7 +59,7 @@ mod story;
 mod verdict;
 
 pub use advice::{ChangedScenario, try_advice};
-pub use assumptions::{seeds_with_tested_assumptions, test_assumptions};
+pub use assumptions::{CASES_WITH_TESTED_ASSUMPTIONS, seeds_with_tested_assumptions};
 pub use bench::faults::{BenchFault, bench_scenario};
 pub use bench::{BenchCluster, BenchRun};
 pub use causes::{
@@ -67,6 +69,7 @@ pub use cluster_faults::disturbs;
 pub use everything::{Steering, draw_everything};
 pub use expectations::{REPLY_ID, entry_of_check, expectation_of_finding};
 pub use judged_run::JudgedRun;
+pub use judging::{RunInputs, Strictness, judge, judge_on_model, run_and_judge};
 pub use lesson::{Lesson, LessonStop, NoStop, at_terminal, lesson, lesson_observed};
 pub use nemesis::{plan, plan_for};
 pub use options::{Keep, KnownWeaknesses, Options};

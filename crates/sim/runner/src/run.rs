@@ -8,13 +8,14 @@
 mod period;
 
 use rcsim_observe::binaries::BinaryReport;
-use rcsim_observe::summary::{Summary, Verdict};
+use rcsim_observe::summary::Summary;
 use rcsim_observe::{Observer, WorldView};
 use rcsim_scenario::{RunEnd, Scenario};
 use rcsim_world::{ServerError, Servers, Transcript, World};
 
 use crate::judged_run::JudgedRun;
 use crate::options::Options;
+use crate::verdict::mark_undecided;
 use crate::{applications, repair};
 
 /// Without a budget in the scenario, the run ends undecided after this many events.
@@ -34,12 +35,12 @@ pub(crate) const ASK_EVERY: u64 = 32;
 /// Looks at the world between two events, and returns whether the run may continue.
 type Watch<'a> = &'a mut dyn FnMut(&dyn WorldView) -> bool;
 
-/// Runs a scenario and judges it.
+/// Runs a scenario once. Its assumptions stay untested, so pass it to [`judge`](crate::judge()) before you show its verdict.
 pub fn run(scenario: &Scenario, options: &Options) -> Summary {
     run_observed(scenario, options, &|| true, &mut ())
 }
 
-/// Runs a scenario and judges it, as long as `go_on` returns true. `observer` follows the run; `()` is no observer.
+/// Like [`run`], as long as `go_on` returns true. `observer` follows the run; `()` is no observer.
 ///
 /// An aborted run is judged by its results so far, and its verdict is at least [`Verdict::Unknown`].
 pub fn run_observed(
@@ -215,7 +216,7 @@ fn shorten_final_checks(run: &mut JudgedRun, is_complete: bool, go_on: &dyn Fn()
 fn finish(run: &mut JudgedRun, is_complete: bool) -> Result<(Summary, BinaryReport), ServerError> {
     let mut summary = run.finish();
     if !is_complete {
-        summary.verdict = summary.verdict.max(Verdict::Unknown);
+        mark_undecided(&mut summary);
     }
     crate::gaps::check(&summary)?;
     Ok((summary, run.binary_report()))

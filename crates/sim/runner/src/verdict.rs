@@ -12,6 +12,7 @@ use rcsim_observe::{Doubt, Finding, FindingKind, LastingOutage};
 use rcsim_scenario::{Expectation, Scenario};
 use rcsim_world::World;
 
+use crate::assumptions::untested_assumptions;
 use crate::expectations::ExpectationResults;
 use crate::impact::ImpactMeter;
 use crate::options::{KnownWeaknesses, Options};
@@ -66,15 +67,29 @@ pub(crate) fn decide(
         harms::add_harms(run, world, options, meter, outage, expected.expects_outage);
     }
     run.verdict = verdict(world.scenario(), options, &run.findings, &run.judgement.doubts);
+    if expected.is_some() && run.verdict == Verdict::Passed {
+        run.impact.assumptions = untested_assumptions(world.scenario(), run);
+    }
+}
+
+/// Adds a reason why a run cannot pass.
+pub(crate) fn add_doubt(run: &mut Summary, doubt: Doubt) {
+    run.judgement.doubts.push(doubt);
+    run.verdict = run.verdict.max(Verdict::Vacuous);
+}
+
+/// For a run that was cut short, or whose reruns were. What was left out might have changed the verdict.
+pub(crate) fn mark_undecided(run: &mut Summary) {
+    run.verdict = run.verdict.max(Verdict::Unknown);
+}
+
+/// For a run that went differently the second time. That overrides every other verdict.
+pub(crate) const fn mark_nondeterministic(run: &mut Summary) {
+    run.verdict = Verdict::Nondeterministic;
 }
 
 /// The verdict of any run, whoever drives it: that of its gravest finding that counts, and no pass if a doubt is left.
-pub(crate) fn verdict(
-    scenario: &Scenario,
-    options: &Options,
-    findings: &[Finding],
-    doubts: &[Doubt],
-) -> Verdict {
+fn verdict(scenario: &Scenario, options: &Options, findings: &[Finding], doubts: &[Doubt]) -> Verdict {
     let least = if doubts.is_empty() { Verdict::Passed } else { Verdict::Vacuous };
     let counting = findings.iter().filter(|finding| excuse(scenario, options, finding).is_none());
     counting.map(gravity).fold(least, Verdict::max)

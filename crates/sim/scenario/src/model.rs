@@ -146,8 +146,8 @@ object! {
             with_default("known-weaknesses", "[]", r#"["EL-05"]"#).of(ValueKind::List(0, &ValueKind::Weakness)),
         /// A limit on the work that the run may take.
         pub budget: Option<Budget> = optional("budget", r#"{ "events": 1000000 }"#),
-            /// Data of real size, which slow down forks, saves, loads, full syncs and slot moves. Not for server binaries.
-        pub data: Option<DataSpec> = optional("data", r#"{ "bytes": "20GB", "keys": 20000000 }"#),
+        /// Data of real size, which slow down forks, saves, loads, full syncs and slot moves. Not for server binaries.
+        pub data: Option<DataSpec> = optional("data", r#"{ "bytes": "20GB", "keys": 20000000 }"#).of(data::DATA_OR_NONE),
         /// Hosts on which a Rust test or `-- PROGRAM` starts an application, so that faults can name them.
         pub hosts: Vec<String> = optional("hosts", r#"["worker"]"#).of(ValueKind::List(0, &NAME)),
         /// With a nemesis: half of the seeds get a fault at a request in place of its faults, such as a lost reply. It hits
@@ -171,6 +171,8 @@ object! {
         pub election_hooks: Option<rcsim_protocol::ElectionHooks>,
         /// The values that its file gives although they equal the defaults. Ask [`Scenario::gives`].
         pub stated_defaults: Vec<AssumedValue>,
+        /// Whether a test or a client outside the scenario may send commands to its nodes.
+        pub is_steered: bool,
     }
 }
 

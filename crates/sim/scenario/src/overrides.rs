@@ -94,6 +94,10 @@ pub(crate) fn step<'n>(
     if segment == NEW && matches!(&node.data, TreeData::Object(fields) if fields.is_empty()) {
         node.data = TreeData::List(Vec::new());
     }
+    // A key below `data` replaces the statement that there are none.
+    if node.pointer == "/data" && node.text().is_some() {
+        node.data = TreeData::Object(Vec::new());
+    }
     match &mut node.data {
         TreeData::List(elements) => {
             if segment == NEW {

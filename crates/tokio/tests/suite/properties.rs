@@ -22,7 +22,13 @@ fn smallest(cases: impl Strategy<Value = Case>, property: impl Fn(Case) -> TestC
 fn cases(clients: Vec<ClientSpec>, families: &[Family]) -> impl Strategy<Value = Case> + use<> {
     let settings = vec![("cluster-node-timeout".to_owned(), "1s".to_owned())];
     let faults = strategies::timelines(families, 1..=5);
-    strategies::cases(strategies::topologies(3..=4, 1..=1), Just(settings), Just(clients), faults)
+    let cases =
+        strategies::cases(strategies::topologies(3..=4, 1..=1), Just(settings), Just(clients), faults);
+    // The tests' own assertions are to notice a loss.
+    cases.prop_map(|mut case| {
+        case.scenario.accept.push("lost-data".to_owned());
+        case
+    })
 }
 
 #[test]

@@ -31,7 +31,7 @@ mod tests;
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use rcsim_runner::{Keep, KnownWeaknesses, Options, ServerError, Servers};
+use rcsim_runner::{Keep, KnownWeaknesses, Options, RunInputs, ServerError, Servers, Strictness};
 use rcsim_scenario::{RunEnd, Scenario, Span};
 
 use crate::binary_record::BinaryRecord;
@@ -136,11 +136,11 @@ impl Comparison {
                 }
                 let run = rcsim_runner::run_with_servers(&plan, &options, &servers[index], &go_on, &mut ());
                 let (mut summary, report) = run?;
-                if seed.wrapping_sub(first_seed)
-                    < rcsim_runner::seeds_with_tested_assumptions(&variant.scenario)
-                {
-                    rcsim_runner::test_assumptions(&mut summary, &plan, &options, &servers[index], &go_on);
-                }
+                let tested_seeds = rcsim_runner::seeds_with_tested_assumptions(&variant.scenario);
+                let skips_assumptions = seed.wrapping_sub(first_seed) >= tested_seeds;
+                let inputs = RunInputs { scenario: &plan, options: &options, servers: &servers[index] };
+                let strictness = Strictness { skips_assumptions, ..Strictness::default() };
+                rcsim_runner::judge(&mut summary, inputs, strictness, &go_on)?;
                 let cost = Some(RunCost::of(&summary, &plan, &options));
                 Ok::<_, ServerError>(RunFigures { cost, ..RunFigures::of(&summary, &report) })
             });

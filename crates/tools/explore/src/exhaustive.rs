@@ -23,7 +23,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::atomic::Ordering;
 
 use rcsim_observe::Verdict;
-use rcsim_runner::{Keep, KnownWeaknesses, Options};
+use rcsim_runner::{Keep, KnownWeaknesses, Options, Strictness};
 use rcsim_scenario::Scenario;
 use thiserror::Error;
 
@@ -156,13 +156,17 @@ impl Exhaustive {
             Options { keep: Keep::Nothing, known_weaknesses: self.known_weaknesses, ..Options::seeded(seed) };
         let run = threads::guarded(|| {
             let mut log = ElectionLog::default();
-            let summary = rcsim_runner::run_observed(&scenario, &options, go_on, &mut log);
+            let mut summary = rcsim_runner::run_observed(&scenario, &options, go_on, &mut log);
+            // Other values would lead to other elections than those that the search is to cover.
+            let strictness =
+                Strictness { requires_judged: self.requires_judged, skips_assumptions: true, repeats: false };
+            rcsim_runner::judge_on_model(&mut summary, &scenario, &options, strictness, go_on);
             (SeedResult::of(&scenario, &options, &summary, Coverage::default()), log)
         });
         let (result, log) =
             run.unwrap_or_else(|message| (SeedResult::of_bug(seed, &message), ElectionLog::default()));
         go_on().then(|| TriedRun {
-            result: result.requiring_judged(self.requires_judged),
+            result,
             has_election: log.has_election(),
             next: log.next_changes(changes),
             decisions: log.decisions(),

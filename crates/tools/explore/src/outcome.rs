@@ -147,15 +147,6 @@ impl SeedResult {
         SeedResult { unjudged: unjudged_ids(&report).collect(), notes: report.notes, ..self }
     }
 
-    /// If `is_required`, makes a run that did not judge every invariant inconclusive, like
-    /// [`rcsim_runner::require_judged`].
-    pub(crate) fn requiring_judged(mut self, is_required: bool) -> SeedResult {
-        if is_required && self.judgement.as_ref().is_none_or(|it| !it.unjudged.is_empty()) {
-            self.ended = self.ended.max(RunConclusion::Judged(Verdict::Vacuous));
-        }
-        self
-    }
-
     /// The result of a run that ended in a panic.
     pub fn of_bug(seed: u64, message: &str) -> SeedResult {
         let found = GroupedFinding {

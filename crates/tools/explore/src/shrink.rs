@@ -20,13 +20,13 @@ use std::fmt;
 
 use rcsim_protocol::RuleSet;
 use rcsim_protocol::phrases::{agreeing, counted};
-use rcsim_runner::{Keep, KnownWeaknesses, Options, REPLY_ID, ServerError, Servers};
+use rcsim_runner::{Keep, KnownWeaknesses, Options, REPLY_ID, RunInputs, ServerError, Servers, Strictness};
 use rcsim_scenario::{Scenario, Span};
 
 use crate::ablation::with;
 use crate::outcome::{GroupedFinding, SeedResult, Weight};
 use crate::signature::Signature;
-use crate::sweep::outcome_with_servers;
+use crate::sweep::{judged_outcome, outcome_with_servers};
 use shrink_state::ShrinkState;
 
 /// The options for shrinking a scenario.
@@ -157,6 +157,22 @@ pub fn run_once(
     let seed = scenario.seed.unwrap_or(1);
     let options = Options { keep: Keep::Nothing, known_weaknesses, ..Options::seeded(seed) };
     outcome_with_servers(scenario, &options, servers, go_on)
+}
+
+/// Like [`run_once`], with the verdict that `rcsim run` gives. A run with a user's program is repeated.
+///
+/// # Errors
+/// The servers cannot run the scenario.
+pub fn judge_once(
+    scenario: &Scenario,
+    known_weaknesses: KnownWeaknesses,
+    servers: &Servers,
+    go_on: &dyn Fn() -> bool,
+) -> Result<Option<SeedResult>, ServerError> {
+    let options =
+        &Options { keep: Keep::Nothing, known_weaknesses, ..Options::seeded(scenario.seed.unwrap_or(1)) };
+    let strictness = Strictness { repeats: scenario.runs_programs(), ..Strictness::default() };
+    judged_outcome(RunInputs { scenario, options, servers }, strictness, go_on)
 }
 
 impl Shrink {

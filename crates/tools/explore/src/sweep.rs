@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use rcsim_observe::{Summary, Verdict};
-use rcsim_runner::{Keep, KnownWeaknesses, Options, ServerError, Servers};
+use rcsim_runner::{Keep, KnownWeaknesses, Options, RunInputs, ServerError, Servers, Strictness};
 use rcsim_scenario::Scenario;
 use thiserror::Error;
 
@@ -158,17 +158,14 @@ impl Sweep {
 
     /// Runs one seed; `None` if it was aborted.
     fn outcome(&self, seed: u64, servers: &Servers, go_on: &dyn Fn() -> bool) -> RunResult {
-        let tests_assumptions =
-            seed.wrapping_sub(self.first_seed) < rcsim_runner::seeds_with_tested_assumptions(&self.scenario);
-        let scenario = self.varied(seed);
-        let options = self.options(seed);
-        let complete = |run: &mut Summary| {
-            if tests_assumptions {
-                rcsim_runner::test_assumptions(run, &scenario, &options, servers, go_on);
-            }
+        let tested_seeds = rcsim_runner::seeds_with_tested_assumptions(&self.scenario);
+        let strictness = Strictness {
+            requires_judged: self.requires_judged,
+            skips_assumptions: seed.wrapping_sub(self.first_seed) >= tested_seeds,
+            ..Strictness::default()
         };
-        let outcome = confirmed_outcome(&scenario, &options, servers, go_on, &complete)?;
-        Ok(outcome.map(|outcome| outcome.requiring_judged(self.requires_judged)))
+        let inputs = RunInputs { scenario: &self.varied(seed), options: &self.options(seed), servers };
+        judged_outcome(inputs, strictness, go_on)
     }
 
     fn varied(&self, seed: u64) -> Cow<'_, Scenario> {
@@ -343,23 +340,17 @@ pub(crate) fn outcome_with_servers(
     outcome_and_summary(scenario, options, servers, go_on, &mut drop)
 }
 
-/// The same, but if a scenario with a user's program fails, it runs again. That program may not be deterministic.
-fn confirmed_outcome(
-    scenario: &Scenario,
-    options: &Options,
-    servers: &Servers,
+/// Executes one run and [judges](rcsim_runner::judge()) it; `None` if it was aborted.
+///
+/// # Errors
+/// The servers cannot run the scenario.
+pub(crate) fn judged_outcome(
+    inputs: RunInputs<'_>,
+    strictness: Strictness,
     go_on: &dyn Fn() -> bool,
-    complete: &dyn Fn(&mut Summary),
-) -> RunResult {
-    let run = || completed_outcome(scenario, options, servers, go_on, complete, &mut drop);
-    let Some(mut first) = run()? else { return Ok(None) };
-    if scenario.runs_programs() && first.ended >= RunConclusion::Judged(Verdict::Liveness) {
-        let Some(second) = run()? else { return Ok(None) };
-        if second.fingerprint != first.fingerprint {
-            first.ended = first.ended.max(RunConclusion::Judged(Verdict::Nondeterministic));
-        }
-    }
-    Ok(Some(first))
+) -> Result<Option<SeedResult>, ServerError> {
+    let judge = |run: &mut Summary| rcsim_runner::judge(run, inputs, strictness, go_on);
+    completed_outcome(inputs.scenario, inputs.options, inputs.servers, go_on, &judge, &mut drop)
 }
 
 /// Like [`outcome_with_servers`]; `look` gets a run that came to its end.
@@ -370,7 +361,7 @@ pub(crate) fn outcome_and_summary(
     go_on: &dyn Fn() -> bool,
     look: &mut dyn FnMut(Recording),
 ) -> RunResult {
-    completed_outcome(scenario, options, servers, go_on, &|_| (), look)
+    completed_outcome(scenario, options, servers, go_on, &|_| Ok(()), look)
 }
 
 /// The same; `complete` may add the results of further runs to the summary.
@@ -379,14 +370,14 @@ fn completed_outcome(
     options: &Options,
     servers: &Servers,
     go_on: &dyn Fn() -> bool,
-    complete: &dyn Fn(&mut Summary),
+    complete: &dyn Fn(&mut Summary) -> Result<(), ServerError>,
     look: &mut dyn FnMut(Recording),
 ) -> RunResult {
     let run = threads::guarded(|| {
         let mut coverage = Coverage::default();
         let ((mut summary, report), transcript) =
             rcsim_runner::run_with_transcript(scenario, options, servers, go_on, &mut coverage)?;
-        complete(&mut summary);
+        complete(&mut summary)?;
         let result = SeedResult::of(scenario, options, &summary, coverage).with_limits(report.clone());
         look(Recording { summary, report, transcript });
         Ok(result)

@@ -6,7 +6,7 @@ use rcsim_explain::{NodeStates, RecordedRun};
 use rcsim_observe::{ActionSubject, BinaryReport, Event, Record, Summary};
 use rcsim_report::narration::story;
 use rcsim_report::{Interest, StoryLine, Symbol, VerdictText, results, sentence};
-use rcsim_runner::{Keep, Options, run_observed};
+use rcsim_runner::{Keep, Options, Strictness, judge_on_model, run_observed};
 use serde_json::{Value, json};
 
 use crate::client_counts::ClientCounts;
@@ -41,7 +41,8 @@ impl FinishedRun {
     pub(crate) fn new(of: RunInput, go_on: &dyn Fn() -> bool) -> FinishedRun {
         let mut recording = Recording::for_lab(&of.scenario);
         let options = Options { keep: Keep::All, ..Options::seeded(of.seed) };
-        let summary = run_observed(&of.scenario, &options, go_on, &mut recording);
+        let mut summary = run_observed(&of.scenario, &options, go_on, &mut recording);
+        judge_on_model(&mut summary, &of.scenario, &options, Strictness::default(), go_on);
         FinishedRun::of(of, summary, BinaryReport::default(), recording)
     }
 

@@ -1,10 +1,11 @@
 //! Follows the keys that no client has written: the scenario key `data`, and those of the timeline's commands and scripts.
 //!
-//! Such a key is lost if the master that serves its slot lacks it. If no master does, or if the slot is half moved, it is
-//! lost only if no node or disk has a copy. A key that appears again is no longer lost, and neither is one that was
-//! evicted or has expired. A command may delete the timeline's own keys, but a flush of `data` is a loss.
+//! Such a key is lost if the master that serves its slot lacks it, or has a value that the timeline has since overwritten. If
+//! no master serves it, or if the slot is half moved, it is lost only if no node or disk has a copy. A key that appears again
+//! is no longer lost, and neither is one that was evicted or has expired. A command may delete the timeline's own keys, but a
+//! flush of `data` is a loss.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use litemap::LiteMap;
@@ -37,11 +38,24 @@ struct FollowedKey {
     is_evicted: bool,
     /// When a serving master was first found without it, and that master.
     missing: Option<(u64, Place)>,
+    /// The digests of its overwritten values. Comparing with the latest one would not do, because a migration changes a TTL.
+    overwritten: BTreeSet<u64>,
 }
 
 impl FollowedKey {
     fn at(home: Place, expires_ms: i64) -> FollowedKey {
-        FollowedKey { home, expires_ms, is_evicted: false, missing: None }
+        FollowedKey { home, expires_ms, is_evicted: false, missing: None, overwritten: BTreeSet::new() }
+    }
+
+    fn note_presence(&mut self, home: Place) {
+        self.home = home;
+        self.is_evicted = false;
+        self.missing = None;
+    }
+
+    /// Whether a node has the key, and not with an overwritten value.
+    fn is_current_at(&self, place: Place, (database, name): &KeyName, world: &dyn WorldView) -> bool {
+        world.key_state(place, *database, name).is_some_and(|state| !self.overwritten.contains(&state.digest))
     }
 
     fn may_be_absent(&self, master: Place, world: &dyn WorldView) -> bool {
@@ -79,10 +93,14 @@ impl DataSet {
         // From an application's first write on, the key is followed as one of its own.
         match write.after {
             Some(state) if connection.is_none() => {
-                self.keys.insert(name, FollowedKey::at(*place, state.expires_ms))
+                let key = self.keys.entry(name).or_insert_with(|| FollowedKey::at(*place, state.expires_ms));
+                key.note_presence(*place);
+                key.expires_ms = state.expires_ms;
+                key.overwritten.extend(write.before.map(|before| before.digest));
+                key.overwritten.remove(&state.digest);
             }
-            _ => self.keys.remove(&name),
-        };
+            _ => _ = self.keys.remove(&name),
+        }
     }
 
     /// Handles the records of one step. This only dates the losses; [`DataSet::losses`] looks at all keys.
@@ -162,14 +180,12 @@ impl DataSet {
                 .filter(|(other, _)| other == slot)
                 .or_else(|| Some((*slot, owner(*slot, history, servers))));
             let Some((_, Some(master))) = known else { continue };
-            if has_key(master, name, world) {
-                *key = FollowedKey::at(master, key.expires_ms);
+            if key.is_current_at(master, name, world) {
+                key.note_presence(master);
                 continue;
             }
             match open_towards(*slot, master, world) {
-                Some(Some(target)) if has_key(target, name, world) => {
-                    *key = FollowedKey::at(target, key.expires_ms)
-                }
+                Some(Some(target)) if key.is_current_at(target, name, world) => key.note_presence(target),
                 Some(_) => {}
                 None => _ = key.missing.get_or_insert((world.now_ns(), master)),
             }
@@ -198,8 +214,10 @@ impl DataSet {
             {
                 continue;
             }
+            let undone_from = (!is_unserved && has_key(master, name, world)).then_some(key.home);
             let new = || DataLoss::new(at_ns, master, is_unserved);
-            let loss = losses.entry((at_ns, master, is_unserved)).or_insert_with(new);
+            let loss = losses.entry((at_ns, master, is_unserved, undone_from)).or_insert_with(new);
+            loss.undone_from = undone_from;
             loss.slots.insert(*slot);
             loss.count += KeyCount::of(&name.1);
         }

@@ -49,6 +49,8 @@ pub struct DataLoss {
     pub master: Place,
     /// Whether no master served the slots, and no node or disk had a copy.
     pub is_unserved: bool,
+    /// If the master has them with overwritten values: the last node that had their latest values.
+    pub undone_from: Option<Place>,
     /// Their slots.
     pub slots: SlotSet,
     /// How many.
@@ -56,8 +58,20 @@ pub struct DataLoss {
 }
 
 impl DataLoss {
+    /// Whether a successor has the keys, and only their last writes never got across to it.
+    pub fn is_lag_of_successor(&self) -> bool {
+        self.undone_from.is_some_and(|writer| writer != self.master)
+    }
+
     /// One that has no keys yet.
     pub fn new(at_ns: u64, master: Place, is_unserved: bool) -> DataLoss {
-        DataLoss { at_ns, master, is_unserved, slots: SlotSet::empty(), count: KeyCount::default() }
+        DataLoss {
+            at_ns,
+            master,
+            is_unserved,
+            undone_from: None,
+            slots: SlotSet::empty(),
+            count: KeyCount::default(),
+        }
     }
 }

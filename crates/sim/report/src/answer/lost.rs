@@ -82,6 +82,9 @@ fn data_losses(run: &Summary) -> Vec<String> {
         let at = stamp(loss.at_ns, second_digits(run));
         let fate = match loss.is_unserved {
             true => format!("last seen on {master}, and no node or disk has a usable copy"),
+            false if loss.undone_from.is_some() => {
+                format!("back at an older value on the master {master} at {at}")
+            }
             false => format!("missing on the master {master} at {at}"),
         };
         format!("{} in {}: {fate}", with_commas(loss.count.keys), slots_or_all(&loss.slots))

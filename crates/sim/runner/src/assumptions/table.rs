@@ -1,6 +1,6 @@
 //! The values that can decide a verdict although no default can be right for them: when each matters, and its plausible range.
 //!
-//! An ordinary run touches no row. Every row that is added makes some runs several times as slow.
+//! Every row that is added makes some runs several times as slow.
 
 use rcsim_observe::assumption::AssumedValue;
 use rcsim_observe::summary::ProgramRun;
@@ -28,9 +28,9 @@ pub(super) struct End {
 pub(super) const ASSUMPTIONS: [Assumption; 4] = [
     Assumption {
         value: AssumedValue::Data,
-        matters: has_rollout_that_copies_data,
+        matters: copies_or_loads_data,
         ends: large_data,
-        how_to_measure: "take `bytes` from used_memory in a master's INFO, and `keys` from its DBSIZE",
+        how_to_measure: r#"take `bytes` from used_memory in a master's INFO and `keys` from its DBSIZE, or write "none" if they are tiny"#,
     },
     Assumption {
         value: AssumedValue::Fsync,
@@ -83,9 +83,11 @@ fn has_many_round_trips(plan: &Scenario, run: &Summary) -> bool {
             && run.programs.iter().any(is_long))
 }
 
-fn has_rollout_that_copies_data(plan: &Scenario, run: &Summary) -> bool {
-    plan.rollout_marks().next().is_some()
-        && count(run, EventKind::FullResync) + count(run, EventKind::DataLoaded) > 0
+/// A node that restarts would load its data, even if it has none to load in this run. Only a cluster that exists at time 0 can
+/// be given data.
+fn copies_or_loads_data(plan: &Scenario, run: &Summary) -> bool {
+    let has_cluster = plan.cluster.formed && !plan.cluster.is_absent();
+    has_cluster && count(run, EventKind::FullResync) + count(run, EventKind::Started) > 0
 }
 
 /// A cluster with a `maxmemory` cannot have more data than fit well below it.

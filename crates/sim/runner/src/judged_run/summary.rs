@@ -316,11 +316,10 @@ fn judgement(judge: &Judge, world: &World, nodes: &[NodeSummary], now_ns: u64) -
         events: world.coverage(),
     };
     Judgement {
-        accepted: Vec::new(),
         invariants: applicable.map(|invariant| (invariant.id, judge.examined(invariant, totals))).collect(),
         unjudged: judge.unjudged(&world.at(now_ns)),
         attributions: judge.attributions().to_vec(),
-        doubts: Vec::new(),
+        ..Judgement::default()
     }
 }
 

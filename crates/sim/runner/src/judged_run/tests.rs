@@ -34,7 +34,7 @@ fn a_fault_at_the_end_of_a_time_limit_does_not_count_against_the_limit() {
 #[test]
 fn a_steered_run_has_the_summary_of_its_scenario_however_its_time_is_divided() {
     let scenario = scenario(
-        r#""end": "until", "clients": [{ "name": "c1", "prefix": "basket", "group": 100000, "keys": 100000, "rate": "20/s", "reads": "0/1" }],
+        r#""end": "until", "data": "none", "clients": [{ "name": "c1", "prefix": "basket", "group": 100000, "keys": 100000, "rate": "20/s", "reads": "0/1" }],
            "timeline": [{ "at": "2s", "partition": [["n1", "c1"], ["*"]], "for": "5s" }]"#,
     );
     let whole = crate::run(&scenario, &Options { keep: Keep::All, operations: true, ..Options::seeded(1) });

@@ -149,7 +149,12 @@ fn lost_data(plan: &Scenario, run: &Summary) -> Option<RunHarm> {
     let is_harm =
         |loss: &&Loss| !NEVER_ACROSS.contains(&loss.cause) && !limits.iter().any(|it| it.counts(loss));
     let writes = run.losses.iter().filter(is_harm).count() as u64;
-    let keys = if limits.iter().any(LostWrites::counts_data_set) { 0 } else { run.impact.lost_data().keys };
+    let avoidable = run.impact.data_losses.iter().filter(|it| !it.is_lag_of_successor());
+    let keys = if limits.iter().any(LostWrites::counts_data_set) {
+        0
+    } else {
+        avoidable.map(|it| it.count.keys).sum()
+    };
     (writes + keys > 0).then_some(RunHarm::LostData { writes, keys })
 }
 

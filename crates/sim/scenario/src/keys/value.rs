@@ -25,6 +25,10 @@ impl<T: KeyValue> KeyValue for Option<T> {
     const KIND: ValueKind = T::KIND;
 
     fn read(node: &TreeNode, kind: &ValueKind, reading: &mut Reading<'_>) -> Option<Option<T>> {
+        // A key that allows a word in place of an object says with it that there is no such object.
+        if matches!((kind, T::KIND), (ValueKind::Or(..), ValueKind::Object(_))) && node.text().is_some() {
+            return Some(None);
+        }
         T::read(node, kind, reading).map(Some)
     }
 

@@ -29,6 +29,7 @@ impl Scenario {
     pub(crate) fn complete_stated_defaults(&mut self, root: &TreeNode) {
         let has = |path: &str| path.split('.').try_fold(root, |node, key| node.get(key)).is_some();
         for (value, is_written) in [
+            (AssumedValue::Data, has("data")),
             (AssumedValue::Fsync, has("disk.fsync")),
             (AssumedValue::DataRates, has("data.rates.save") || has("data.rates.load")),
             (AssumedValue::Latency, has("network.latency")),
@@ -48,7 +49,7 @@ impl Scenario {
                 AssumedValue::DataRates => {
                     ("data.rates.save", self.data.as_ref().map(|data| Json::text(data.rates.save)))
                 }
-                AssumedValue::Data => continue,
+                AssumedValue::Data => ("data", Some(Json::text(super::data::NO_DATA))),
             };
             json.into_iter().for_each(|json| insert(keys, path, json));
         }
@@ -76,6 +77,7 @@ mod tests {
         let read = |text: &str| parse(text, "x.json", &Vocabulary::default()).expect("it is valid");
         let data = r#""data": { "bytes": "1GB", "keys": 1000"#;
         for (value, without, with) in [
+            (AssumedValue::Data, r#""disk": {}"#, r#""data": "none""#),
             (
                 AssumedValue::Fsync,
                 r#""disk": {}"#,

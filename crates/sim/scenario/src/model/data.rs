@@ -1,12 +1,22 @@
 //! Data of real size: the key `data`.
 
+use rcsim_observe::assumption::AssumedValue;
 use rcsim_protocol::bulk::Weight;
 
 use super::{Bandwidth, ProcessSpec, Scenario, Size, Span};
 use crate::json::Json;
-use crate::keys::{object, optional, required, with_default};
+use crate::keys::{KeyValue, completed, object, optional, required, with_default};
 use crate::source::TreeNode;
 use crate::table::{NameOf, ValueKind};
+
+pub(super) const NO_DATA: &str = "none";
+pub(super) const DATA_OR_NONE: ValueKind = ValueKind::Or(
+    &ValueKind::Word(&[(
+        NO_DATA,
+        "the data are so small that they take no time, so rcsim tries no larger ones",
+    )]),
+    &DataSpec::KIND,
+);
 
 const FORK_KEY: &str = "fork-per-gib";
 /// The default of that key in a scenario with data. It was fitted together with [`DataRates`].
@@ -128,6 +138,20 @@ impl Scenario {
     pub(crate) fn complete_fork_time(&mut self, root: &TreeNode) {
         if self.data.is_some() && root.get("process").and_then(|process| process.get(FORK_KEY)).is_none() {
             self.process.fork_per_gib = FORK_PER_GIB;
+        }
+    }
+
+    /// Gives each shard this many keys with this total size, as the key `data` does.
+    pub fn set_data(&mut self, bytes: Size, keys: u64) {
+        self.data = Some(DataSpec { bytes, keys, ..completed(r#"{ "bytes": "1kB", "keys": 1 }"#) });
+        self.process.fork_per_gib = FORK_PER_GIB;
+    }
+
+    /// States that the data are too small to matter, as `"data": "none"` does.
+    pub fn set_no_data(&mut self) {
+        self.data = None;
+        if !self.gives(AssumedValue::Data) {
+            self.stated_defaults.insert(0, AssumedValue::Data);
         }
     }
 

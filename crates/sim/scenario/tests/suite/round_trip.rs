@@ -463,6 +463,7 @@ fn scenario() -> impl Strategy<Value = Scenario> {
         exercise: None,
         generated: run.1.is_some(),
         stated_defaults: Vec::new(),
+        is_steered: false,
         hooks_of_test: None,
         election_hooks: None,
         log: vec![LogMoment {

@@ -5,21 +5,53 @@ use std::sync::Arc;
 
 use rcsim_protocol::bulk::{Weight, WriteRates};
 use rcsim_protocol::{Gather, SLOT_COUNT, Slot};
-use rcsim_scenario::{DataSpec, Member, MemberRole};
+use rcsim_scenario::{ActionKind, DataSpec, Member, MemberRole, Scenario};
 
 /// The memory that one bulk key stands for, at most. It is moved or evicted in one step.
 const BYTES_PER_KEY: u64 = 4_000_000;
 /// Bulk keys get larger if all nodes together would otherwise have many more than these.
 const MOST_KEYS: u64 = 500_000;
 
-/// The bulk keys of each shard, by the name of its master.
-pub(super) fn keys_by_master<'a>(data: &DataSpec, members: &'a [Member]) -> BTreeMap<&'a str, Vec<String>> {
+/// These actions treat the data of a shard as a whole. They neither move a slot nor look into one.
+const ON_WHOLE_SHARDS: [ActionKind; 17] = {
+    use ActionKind::*;
+    [
+        Crash,
+        PowerOff,
+        Stop,
+        Restart,
+        Backup,
+        Pause,
+        Resume,
+        Partition,
+        Cut,
+        Heal,
+        Network,
+        Clock,
+        Disk,
+        Slow,
+        Check,
+        Failover,
+        LagReplicas,
+    ]
+};
+
+/// The bulk keys of each shard, by the name of its master. Each of them costs as much processor time as a real key, so
+/// every slot gets one only if something may notice.
+pub(super) fn keys_by_master<'a>(
+    scenario: &Scenario,
+    data: &DataSpec,
+    members: &'a [Member],
+) -> BTreeMap<&'a str, Vec<String>> {
+    let fills_every_slot =
+        scenario.is_steered || scenario.timeline.iter().any(|entry| !ON_WHOLE_SHARDS.contains(&entry.kind()));
     let total: u64 = members.iter().filter_map(master_of).map(|master| data.weight_of(master).memory).sum();
     let bytes_per_key = BYTES_PER_KEY.max(total / MOST_KEYS);
     let keys_of = |master: &str, slots: &[Slot]| -> Vec<String> {
         let weight = data.weight_of(master);
         let slot_count = slots.len() as u64;
-        let count = weight.memory.div_ceil(bytes_per_key).next_multiple_of(slot_count).min(weight.keys);
+        let step = if fills_every_slot { slot_count } else { 1 };
+        let count = weight.memory.div_ceil(bytes_per_key).next_multiple_of(step).min(weight.keys);
         let spread =
             weight.split(count).zip((0..count).map(|index| slots[(index * slot_count / count) as usize]));
         let big = data.big_keys.iter().filter_map(|key| Some((key.weight(), Slot::new(key.slot)?)));

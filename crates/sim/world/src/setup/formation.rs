@@ -29,7 +29,7 @@ pub(super) fn start_formed_cluster(members: &[Member], cx: &mut ClusterContext<'
     let mut lines = FormedLines::default();
     let mut mesh = Vec::new();
     let data = cx.io.scenario.data.as_ref();
-    let bulk_keys = data.map(|data| bulk::keys_by_master(data, members)).unwrap_or_default();
+    let bulk_keys = data.map(|data| bulk::keys_by_master(&cx.io.scenario, data, members)).unwrap_or_default();
     cx.io.write_rates = data.and_then(|data| bulk::write_rates(data, members));
     for (place, &FormedMember { id, master, .. }) in places.into_iter().zip(&table) {
         cx.io.node_ids.assign_id_to_host(id, place);
