@@ -44,8 +44,9 @@ pub(crate) fn explain(arguments: &ExplainArguments, terminal: &Terminal) -> Resu
     let spinner = Spinner::new("simulating", terminal);
     let mut observed = interrupt::promptly(|go_on| ObservedRun::of(&scenario, &options, &servers, go_on))?;
     let inputs = RunInputs { scenario: &scenario, options: &options, servers: &servers };
-    let strictness = Strictness { skips_assumptions: arguments.reruns == Some(0), ..Strictness::default() };
-    interrupt::promptly(|go_on| rcsim_runner::judge(&mut observed.summary, inputs, strictness, go_on))?;
+    interrupt::promptly(|go_on| {
+        rcsim_runner::judge(&mut observed.summary, inputs, Strictness::default(), go_on)
+    })?;
     let inquiry = Inquiry {
         run: FinishedRun {
             scenario: &scenario,

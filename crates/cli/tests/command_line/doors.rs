@@ -78,6 +78,15 @@ fn a_rerun_is_asked_only_about_cost() {
 }
 
 #[test]
+fn a_run_that_would_lose_its_data_does_not_pass_for_having_none() {
+    let mut scenario = restart(None);
+    scenario["cluster"]["settings"] = json!({ "save": "" });
+    scenario["clients"] = json!([]);
+    assert_eq!(report(&scenario, &[])["exit"], 5);
+    assert_eq!(report(&scenario, &["--set", r#"accept=["lost-data"]"#])["exit"], 0);
+}
+
+#[test]
 fn set_gives_data_to_a_scenario_that_says_it_has_none() {
     let with_data = ["--set", "data.bytes=2GB", "--set", "data.keys=2000000"];
     assert_eq!(report(&restart(Some(json!("none"))), &with_data)["exit"], 1);

@@ -125,6 +125,34 @@ fn a_fault_lasts_for_its_whole_length_whatever_until_says() {
 }
 
 #[test]
+fn a_fault_lasts_for_its_whole_length_if_the_run_ends_with_its_timeline() {
+    let timeline = json!([{ "at": "15s", "pause": ["n1", "n4"], "for": "30s" }]);
+    let keys = json!({ "timeline": timeline, "expect": [{ "longest-outage": "15s" }], "clients": [], "end": "timeline" });
+    assert_eq!(report(&scenario(keys))["exit"], 1);
+}
+
+#[test]
+fn the_last_of_repeated_crashes_gets_its_restart() {
+    let timeline = json!([{ "every": "8s", "crash": "n4", "for": "6s" }]);
+    let expect = json!([{ "event": "started", "count": 2 }]);
+    let ended = report(&scenario(json!({ "timeline": timeline, "expect": expect, "clients": [] })));
+    assert_eq!(ended["exit"], 0, "{}", ended["verdict_text"]);
+}
+
+#[test]
+fn a_fault_excuses_only_the_repetitions_that_it_has_hit() {
+    // The master refuses writes once it is cut off, and is a replica after the partition.
+    let partition =
+        json!({ "at": "1500ms", "partition": [["n1"], ["n2", "n3", "n4", "n5", "n6"]], "for": "10s" });
+    for (to, is_harm) in [("10s", false), ("19s", true)] {
+        let writes =
+            json!({ "every": "1s", "to": to, "command": { "node": "n1", "argv": ["SET", "b", "1"] } });
+        let ended = report(&scenario(json!({ "timeline": [partition, writes], "clients": [] })));
+        assert_eq!(harms(&ended, false).contains(&"failed-operation"), is_harm, "{}", ended["verdict_text"]);
+    }
+}
+
+#[test]
 fn the_clients_see_the_end_of_the_last_outage() {
     let keys =
         json!({ "timeline": [{ "at": "19900ms", "crash": "n1" }], "expect": [{ "availability": "99%" }] });
@@ -153,6 +181,7 @@ fn a_limit_on_lost_writes_counts_the_keys_of_the_data_set() {
     };
     let wiped = with_crash_for("200ms");
     assert!(wiped["exit"] == 1 && wiped["verdict_text"].to_string().contains("1,000 keys"), "{wiped}");
+    assert_eq!(wiped["answer"]["data_losses"][0]["slots"], "0-5460");
     assert_eq!(with_crash_for("10s")["exit"], 0);
 }
 

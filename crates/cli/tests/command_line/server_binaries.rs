@@ -342,7 +342,7 @@ fn binary_gate_and_diff_show_a_changed_reply_which_fails_only_a_refactoring() {
     place.patch(b"unknown command '", b"unheard command '");
     let scenario = r#"{ "name": "x", "cluster": { "masters": 1, "replicas": 0 }, "until": "1s", "end": "until", "timeline": [
         { "at": "100ms", "command": { "node": "n1", "argv": ["PING"] } },
-        { "at": "200ms", "command": { "node": "n1", "argv": ["NO"] } }] }"#;
+        { "at": "200ms", "command": { "node": "n1", "argv": ["NO"] }, "must-fire": false }] }"#;
     fs::write(place.0.join("no.json"), scenario).expect("a scratch file");
     let diff = place.json("rcsim diff no.json --server ./patched --other-server SERVER");
     assert!(diff["same"] == false && diff["differences"][0]["subject"] == "reply to NO", "{diff}");

@@ -17,7 +17,7 @@ use super::{
     workloads,
 };
 use crate::failure::UsedServers;
-use crate::rerun::{keep_spare_report, note_held_run};
+use crate::rerun::{has_attempt, keep_spare_report, note_held_run};
 use crate::{Builder, Failure, layout};
 
 /// More random numbers than any scenario of [`everything`] needs.
@@ -100,9 +100,9 @@ pub fn hold_with(
     Ok(run)
 }
 
-/// A case with generated faults, which are optional, is one among many. So it may lack what an expectation needs.
+/// A generated case is one among many, so it may lack what an expectation needs. The test fails at its end if all of them do.
 fn has_held(scenario: &Scenario, run: &Summary) -> bool {
-    let is_among_many = scenario.generated || scenario.timeline.iter().any(|entry| !entry.must_fire);
+    let is_among_many = scenario.generated || has_attempt();
     run.verdict == Verdict::Passed || is_among_many && lacks_only_a_subject(run)
 }
 

@@ -103,7 +103,18 @@ fn follow_fixed_parts(saved: &mut Scenario, samples: &[Scenario]) {
         )+};
     }
     follow!(cluster, cluster.replicas, cluster.settings, cluster.version, cluster.without, cluster.zones);
-    follow!(clients, network, disk, process, data, expect, accept, election_hooks, hooks_of_test);
+    follow!(
+        clients,
+        network,
+        disk,
+        process,
+        data,
+        stated_defaults,
+        expect,
+        accept,
+        election_hooks,
+        hooks_of_test
+    );
 }
 
 /// Text as the name of a folder.

@@ -153,7 +153,13 @@ impl Reruns<'_> {
                 }
             });
         }
-        has_lasting_outage(run).then(|| "slots stayed down".to_owned())
+        run.judgement.harms().find_map(|harm| match harm {
+            RunHarm::Outage(_) => Some("slots stayed down".to_owned()),
+            RunHarm::LostData { .. } => {
+                Some("data were lost that had reached a replica or a disk".to_owned())
+            }
+            _ => None,
+        })
     }
 
     fn confirm(&self, changed: &Scenario, happened: String) -> EndFailure {

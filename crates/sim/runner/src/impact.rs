@@ -20,7 +20,9 @@ mod requests;
 mod service_log;
 
 use rcsim_check::{LostKeys, SlotService};
-use rcsim_observe::impact::{Downtime, Evictions, Impact, KeyCount, OpenSlot, Refusals, Requests};
+use rcsim_observe::impact::{
+    Downtime, Evictions, FailedOperation, Impact, KeyCount, OpenSlot, Refusals, Requests,
+};
 use rcsim_observe::summary::Failover;
 use rcsim_observe::{
     ClientFailure, Event, EventKind, Fact, FaultLedger, Loss, Observable, Place, Record, RunHarm, WorldView,
@@ -155,6 +157,11 @@ impl ImpactMeter {
         offers.fold(SlotSet::range(Slot::FIRST, Slot::LAST), |rest, (_, slots)| rest.without(&slots))
     }
 
+    /// Every failure of a command or a program up to `end_ns`, in order of time.
+    pub(crate) fn failed_operations(&self, world: &World, end_ns: u64) -> Vec<FailedOperation> {
+        self.operations.all(world.programs(), world.plan(), end_ns)
+    }
+
     /// What is wrong with the nodes now.
     pub(crate) fn harms_of_nodes(&self, view: &dyn WorldView) -> Vec<RunHarm> {
         self.members.harms(view)
@@ -223,7 +230,7 @@ impl ImpactMeter {
             intervals,
             evictions: self.evictions.clone(),
             open_slots,
-            failed_operations: self.operations.all(world.programs(), world.plan(), end_ns),
+            failed_operations: operations::without_repetitions(self.failed_operations(world, end_ns)),
             failing_clients: end_state::failing_clients(
                 results.operations,
                 results.client_failures,

@@ -281,8 +281,10 @@ impl<'a> Driver<'a> {
             }
         };
         self.advance(until_ns)?;
+        let is_unfinished =
+            end == RunEnd::Judged || end == RunEnd::Timeline && !self.run.has_timeline_ended();
         // Nobody has written the end of a generated scenario.
-        if end == RunEnd::Judged && !self.run.world().scenario().is_generated() {
+        if is_unfinished && !self.run.world().scenario().is_generated() {
             self.extend_period()?;
         }
         if self.run.heal_all_faults(self.observer) { self.await_recovery() } else { Ok(()) }

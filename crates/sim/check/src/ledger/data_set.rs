@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use litemap::LiteMap;
 use rcsim_observe::impact::{DataLoss, KeyCount};
-use rcsim_observe::{Event, Place, Record, RecordedWrite, StoredData, WorldView};
+use rcsim_observe::{Event, NodeView, Place, Record, RecordedWrite, StoredData, WorldView};
 use rcsim_protocol::bulk::Weight;
 use rcsim_protocol::{Slot, key_slot};
 
@@ -40,11 +40,20 @@ struct FollowedKey {
     missing: Option<(u64, Place)>,
     /// The digests of its overwritten values. Comparing with the latest one would not do, because a migration changes a TTL.
     overwritten: BTreeSet<u64>,
+    /// The further slots whose keys a bulk key stands for, if not every slot has one.
+    further_slots: Vec<Slot>,
 }
 
 impl FollowedKey {
     fn at(home: Place, expires_ms: i64) -> FollowedKey {
-        FollowedKey { home, expires_ms, is_evicted: false, missing: None, overwritten: BTreeSet::new() }
+        FollowedKey {
+            home,
+            expires_ms,
+            is_evicted: false,
+            missing: None,
+            overwritten: BTreeSet::new(),
+            further_slots: Vec::new(),
+        }
     }
 
     fn note_presence(&mut self, home: Place) {
@@ -69,11 +78,26 @@ impl DataSet {
         for (place, node) in places(world).filter_map(|place| Some((place, world.node(place)?))) {
             self.has_seen_binary |= node.is_binary();
             if world.has_bulk() {
-                for slot in own_slots(place, world).iter() {
-                    for key in node.keys_in_slot(slot, usize::MAX) {
-                        self.keys.insert((slot, (0, key.into())), FollowedKey::at(place, i64::MAX));
-                    }
+                self.follow_bulk(place, node, world);
+            }
+        }
+    }
+
+    fn follow_bulk(&mut self, place: Place, node: &dyn NodeView, world: &dyn WorldView) {
+        // The last bulk key that stands for several keys.
+        let mut last = None;
+        for slot in own_slots(place, world).iter() {
+            for key in node.keys_in_slot(slot, usize::MAX) {
+                let name: (Slot, KeyName) = (slot, (0, key.into()));
+                if KeyCount::of(&name.1.1).keys > 1 {
+                    last = Some(name.clone());
                 }
+                self.keys.insert(name, FollowedKey::at(place, i64::MAX));
+            }
+            if let Some(key) =
+                last.as_ref().filter(|name| name.0 != slot).and_then(|it| self.keys.get_mut(it))
+            {
+                key.further_slots.push(slot);
             }
         }
     }
@@ -219,6 +243,7 @@ impl DataSet {
             let loss = losses.entry((at_ns, master, is_unserved, undone_from)).or_insert_with(new);
             loss.undone_from = undone_from;
             loss.slots.insert(*slot);
+            key.further_slots.iter().for_each(|slot| _ = loss.slots.insert(*slot));
             loss.count += KeyCount::of(&name.1);
         }
         Some(losses.into_values().collect())

@@ -1,5 +1,7 @@
 //! Collects the operator's commands and programs that failed.
 
+use std::collections::BTreeSet;
+
 use rcsim_observe::impact::{FailedOperation, OperationFailure};
 use rcsim_observe::reason::{SlotMark, SlotMigrationFailure};
 use rcsim_observe::summary::ProgramRun;
@@ -37,9 +39,7 @@ impl OperationLog {
         };
         let entry = Some(entry.id.clone());
         let node = Some(result.node.clone());
-        if self.failures.iter().rev().all(|known| (&known.entry, &known.node) != (&entry, &node)) {
-            self.failures.push(FailedOperation { entry, name, node, at_ns: result.at_ns, failure });
-        }
+        self.failures.push(FailedOperation { entry, name, node, at_ns: result.at_ns, failure });
     }
 
     /// Notes the operations that a node has accepted, and gives up now.
@@ -68,14 +68,17 @@ impl OperationLog {
         end_ns: u64,
     ) -> Vec<FailedOperation> {
         let mut all = self.failures.clone();
-        for failure in programs.iter().filter_map(|program| failure_of(program, timeline, end_ns)) {
-            if all.iter().rev().all(|known| known.entry != failure.entry) {
-                all.push(failure);
-            }
-        }
+        all.extend(programs.iter().filter_map(|program| failure_of(program, timeline, end_ns)));
         all.shared_sort_by_key(|failure| failure.at_ns);
         all
     }
+}
+
+/// Keeps only the first failure of each entry on each node, because an entry that repeats would fill the report.
+pub(super) fn without_repetitions(mut failures: Vec<FailedOperation>) -> Vec<FailedOperation> {
+    let mut seen = BTreeSet::new();
+    failures.retain(|it| it.entry.is_none() || seen.insert((it.entry.clone(), it.node.clone())));
+    failures
 }
 
 fn failure_of(program: &ProgramRun, timeline: &[Entry], end_ns: u64) -> Option<FailedOperation> {

@@ -19,7 +19,6 @@ impl Driver<'_> {
         let steps = self.run.world().scenario().rollout_marks().count() as u64;
         self.advance_while(until_ns.saturating_add(steps * LONGEST_ROLLOUT_STEP_NS), has_unfinished_rollout)?;
 
-        // A repeating entry begins new faults for ever, so only those count that have begun by now.
         let (end_ns, restarts) = written_ends(self.run.world());
         if end_ns > self.run.now_ns() {
             self.advance(end_ns)?;
@@ -72,11 +71,14 @@ fn written_ends(world: &World) -> (u64, Vec<String>) {
         if let Some((length, last)) = entry.action.length().zip(open) {
             end_ns = end_ns.max(last.start_ns.saturating_add(length.as_nanos()));
         }
-        let has_begun = |id| ledgers.iter().any(|it| it.id == id && !it.executions.is_empty());
-        if ledger.executions.is_empty()
-            && !matches!(entry.when, When::Every { .. })
-            && entry.parent_for(StepKind::Restart).is_some_and(has_begun)
-        {
+
+        let is_awaited = ledger.executions.is_empty() || matches!(entry.when, When::Every { .. });
+        let parent = entry.parent_for(StepKind::Restart).filter(|_| is_awaited);
+        let crashes = parent.and_then(|id| ledgers.iter().find(|it| it.id == id));
+        let Some(crash) = crashes.and_then(|it| it.executions.last()) else { continue };
+        if let Some(delay) = entry.delay_after_repeating_parent(plan) {
+            end_ns = end_ns.max(crash.start_ns.saturating_add(delay.as_nanos()));
+        } else {
             if let When::At(at) = entry.when {
                 end_ns = end_ns.max(at.as_nanos());
             }

@@ -42,7 +42,9 @@ pub(crate) fn add_harms(
     if plan.exercise.is_some() {
         return;
     }
-    let mut harms = Vec::from_iter(failed_operation(plan, run));
+    let failed =
+        meter.failed_operations(world, run.sim_ns).into_iter().find(|it| is_unexcused(it, plan, run));
+    let mut harms = Vec::from_iter(failed.map(|it| RunHarm::FailedOperation(list_in_report(it, run))));
     harms.extend(outage.filter(|_| !expects_outage).map(RunHarm::Outage));
     // A run that was cut short on purpose may end in the middle of a recovery.
     if options.until_ns.is_none() && plan.end() != RunEnd::Until && !run.is_aborted {
@@ -86,19 +88,26 @@ fn demonstrates(plan: &Scenario, finding: &Finding, harm: &RunHarm) -> bool {
     is_expected(plan, finding) && (is_the_subject || can_explain)
 }
 
-/// The first operation that has failed although it had to succeed, and that no fault has hit.
-fn failed_operation(plan: &Scenario, run: &Summary) -> Option<RunHarm> {
-    let is_harm = |failed: &FailedOperation| {
-        let Some((ledger, start_ns)) = attempt_behind(failed, run) else { return false };
-        let overlaps =
-            |it: &FaultExecution| it.start_ns <= failed.at_ns && it.end_ns.is_none_or(|end| end >= start_ns);
-        let mut faults =
-            run.faults.iter().filter(|it| it.id != ledger.id && it.kind.is_some_and(ActionKind::is_fault));
-        let is_hit =
-            failed.failure == OperationFailure::Killed || faults.any(|it| it.executions.iter().any(overlaps));
-        !is_hit && plan.entry(&ledger.id).is_some_and(|entry| must_succeed(entry, ledger, failed))
-    };
-    run.impact.failed_operations.iter().position(is_harm).map(RunHarm::FailedOperation)
+/// Whether an operation had to succeed, and no fault has hit it.
+fn is_unexcused(failed: &FailedOperation, plan: &Scenario, run: &Summary) -> bool {
+    let Some((ledger, start_ns)) = attempt_behind(failed, run) else { return false };
+    let overlaps =
+        |it: &FaultExecution| it.start_ns <= failed.at_ns && it.end_ns.is_none_or(|end| end >= start_ns);
+    let mut faults =
+        run.faults.iter().filter(|it| it.id != ledger.id && it.kind.is_some_and(ActionKind::is_fault));
+    plan.entry(&ledger.id).is_some_and(|entry| must_succeed(entry, ledger, failed))
+        && failed.failure != OperationFailure::Killed
+        && !faults.any(|it| it.executions.iter().any(overlaps))
+}
+
+/// Returns the index of a failure in the report's list, which has so far only the first one of an entry that repeats.
+fn list_in_report(failed: FailedOperation, run: &mut Summary) -> usize {
+    let listed = &mut run.impact.failed_operations;
+    listed.iter().position(|it| *it == failed).unwrap_or_else(|| {
+        let index = listed.partition_point(|it| it.at_ns <= failed.at_ns);
+        listed.insert(index, failed);
+        index
+    })
 }
 
 /// The entry that has asked for an operation, and when, in ns. What a node gives up later belongs to the last entry before
@@ -112,8 +121,8 @@ fn attempt_behind<'r>(failed: &FailedOperation, run: &'r Summary) -> Option<(&'r
         }
     };
     let last_start = |ledger: &'r FaultLedger| {
-        let execution = ledger.executions.iter().rfind(|it| it.start_ns <= failed.at_ns)?;
-        Some((ledger, execution.start_ns))
+        let begun = ledger.executions.partition_point(|it| it.start_ns <= failed.at_ns);
+        Some((ledger, ledger.executions[..begun].last()?.start_ns))
     };
     run.faults.iter().filter(may_have_asked).filter_map(last_start).max_by_key(|(_, start_ns)| *start_ns)
 }

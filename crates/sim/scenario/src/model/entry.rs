@@ -81,6 +81,18 @@ impl Entry {
         self.part_of.as_ref()?.parent_for(step)
     }
 
+    /// For the restart of a crash that repeats: how long after each crash it comes. `timeline` has both entries.
+    pub fn delay_after_repeating_parent(&self, timeline: &[Entry]) -> Option<Span> {
+        let id = self.parent_for(StepKind::Restart)?;
+        let When::Every { from, .. } = &self.when else { return None };
+        match &timeline.iter().find(|entry| entry.id == id)?.when {
+            When::Every { from: earlier, .. } => {
+                Some(Span::from_nanos(from.as_nanos().saturating_sub(earlier.as_nanos())))
+            }
+            _ => None,
+        }
+    }
+
     /// The kind of its action.
     pub const fn kind(&self) -> ActionKind {
         self.action.kind()

@@ -315,7 +315,10 @@ fn schedule_next_repetition(run: EntryRun, plan: &Plan, schedule: &mut Schedule)
     let entry = run.entry as u32;
     let round = run.round + 1;
     let at = from.as_nanos().saturating_add(every.as_nanos().saturating_mul(u64::from(round)));
-    let is_in_time = to.is_none_or(|to| at <= to.as_nanos()) && at <= plan.until().as_nanos();
+    // The last crash gets its restart, even after `until`.
+    let delay_ns = plan[run.entry].delay_after_repeating_parent(plan).map_or(0, |delay| delay.as_nanos());
+    let is_in_time =
+        to.is_none_or(|to| at <= to.as_nanos()) && at.saturating_sub(delay_ns) <= plan.until().as_nanos();
     if is_in_time && times.is_none_or(|times| round < times) {
         schedule.at(Nanos(at), WorldEvent::ExecuteEntry { entry, trigger_host: None, round });
     }
