@@ -144,8 +144,8 @@ fn binary_atomic_slot_migration_is_seen_if_the_server_has_it_dv_58() {
     // A server knows at most one of the two commands.
     let keys = r#""clients": [ { "name": "c1" } ], "until": "3s", "end": "until", "expect": [ { "lost-acknowledged-writes": 0 } ],
         "timeline": [
-            { "at": "1s", "command": { "node": "n1", "argv": ["CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", "0", "2000", "NODE", "id-of:n2"] } },
-            { "at": "1s", "command": { "node": "n2", "argv": ["CLUSTER", "MIGRATION", "IMPORT", "0", "2000"] } } ]"#;
+            { "at": "1s", "command": { "node": "n1", "argv": ["CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", "0", "2000", "NODE", "id-of:n2"] }, "must-fire": false },
+            { "at": "1s", "command": { "node": "n2", "argv": ["CLUSTER", "MIGRATION", "IMPORT", "0", "2000"] }, "must-fire": false } ]"#;
     for path in binaries() {
         let summary = run(&path, keys);
         assert_passed(&summary);

@@ -14,6 +14,16 @@ use rcsim_world::CommandResult;
 const KILLED: i32 = 137;
 /// The second word of these commands is a subcommand, and so no secret.
 const CONTAINERS: [&str; 7] = ["ACL", "CLIENT", "CLUSTER", "CONFIG", "DEBUG", "FUNCTION", "SCRIPT"];
+/// These commands have no reply if they succeed.
+const ENDING_THE_PROCESS: [&str; 7] = [
+    "SHUTDOWN",
+    "DEBUG ASSERT",
+    "DEBUG CRASH-AND-RECOVER",
+    "DEBUG OOM",
+    "DEBUG PANIC",
+    "DEBUG RESTART",
+    "DEBUG SEGFAULT",
+];
 
 /// The failures so far, without those of programs.
 #[derive(Clone, Debug, Default)]
@@ -33,8 +43,7 @@ impl OperationLog {
                 return;
             }
             (Some(Reply::Error(text)), _) => refusal(text),
-            // A SHUTDOWN that succeeds has no reply.
-            (None, _) if name != "SHUTDOWN" => OperationFailure::NoReply,
+            (None, _) if !ENDING_THE_PROCESS.contains(&name.as_str()) => OperationFailure::NoReply,
             _ => return,
         };
         let entry = Some(entry.id.clone());
