@@ -133,7 +133,7 @@ test("the page of a run begins with the verdict, marks the loss, and opens at it
 });
 
 test("the page of a pass has the verdict line of the report, and opens at its loss", async () => {
-  const words = ["run", "my.json", "--set", "expect=[]"];
+  const words = ["run", "my.json", "--set", "expect=[]", "--set", "accept.+=lost-data"];
   const { page } = await openPage(lab.browser, writePage("passed.html", 0, words));
   const report = execFileSync(resolve(RCSIM), [...words, "--quiet"], { cwd: folder, encoding: "utf8" });
   assert.equal(await page.locator("#result-words").textContent(), `– passed: ${/^verdict: passed \(exit code 0\): (.*)/m.exec(report)?.[1]}`);
