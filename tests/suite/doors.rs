@@ -1,6 +1,7 @@
 //! Properties give a case the verdict that `rcsim::run` gives it, and a run that was not repeated says so.
 
 use proptest::prelude::*;
+use proptest::test_runner::{RngSeed, TestRunner};
 use rcsim::Options;
 use rcsim::prelude::*;
 use rcsim::strategies::{Case, Family, cases, cases_of, hold, timelines, topologies};
@@ -29,6 +30,23 @@ fn properties_agree_with_a_single_run() {
         let outcome = Property::new(Just(case)).cases(1).must_fail().unwrap_or_else(|error| error);
         assert_eq!(outcome.failure().map_or(Verdict::Passed, |it| it.summary.verdict), verdict, "{outcome}");
     }
+}
+
+#[test]
+#[should_panic(expected = "no case has tested")]
+fn a_test_with_hold_fails_if_no_case_had_anything_to_check() {
+    let without_clients = r#"{ "name": "x", "until": "5s", "expect": [{ "lost-acknowledged-writes": 0 }],
+        "cluster": { "settings": { "cluster-node-timeout": "1s" } } }"#;
+    let cases =
+        cases_of(rcsim::parse(without_clients).expect("it is valid"), timelines(&[Family::Pause], 1..=1));
+    let config = ProptestConfig {
+        cases: 2,
+        rng_seed: RngSeed::Fixed(1),
+        failure_persistence: None,
+        ..ProptestConfig::default()
+    };
+    let outcome = TestRunner::new(config).run(&cases, |case| Ok(hold(&case).map(drop)?));
+    assert!(outcome.is_ok(), "each case alone is excused");
 }
 
 #[test]

@@ -106,6 +106,17 @@ fn each_harm_keeps_a_run_from_passing_until_it_is_accepted() {
 }
 
 #[test]
+fn a_command_that_ends_its_server_needs_no_reply_but_must_reach_it_and_be_allowed() {
+    let exit_code =
+        |timeline: Value| report(&scenario(json!({ "timeline": timeline, "clients": [] })))["exit"].take();
+    let shutdown = command("n4", "SHUTDOWN NOSAVE");
+    assert_eq!(exit_code(json!([shutdown])), 0);
+    assert_eq!(exit_code(json!([{ "at": "1s", "crash": "n4" }, shutdown])), 5);
+    // The default settings forbid DEBUG.
+    assert_eq!(exit_code(json!([command("n4", "DEBUG SEGFAULT")])), 5);
+}
+
+#[test]
 fn an_operation_that_a_fault_has_hit_may_fail() {
     let script = json!({ "at": "2s", "sh": "sleep 1; redis-cli -h n4 SAVE" });
     let with_crash_at =

@@ -100,7 +100,8 @@ pub fn hold_with(
     Ok(run)
 }
 
-/// A generated case is one among many, so it may lack what an expectation needs. The test fails at its end if all of them do.
+/// A generated case is one among many, so it may lack what an expectation needs. A test fails at its end if all its cases do,
+/// provided that one strategy has generated at least two of them.
 fn has_held(scenario: &Scenario, run: &Summary) -> bool {
     let is_among_many = scenario.generated || has_attempt();
     run.verdict == Verdict::Passed || is_among_many && lacks_only_a_subject(run)

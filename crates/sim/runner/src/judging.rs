@@ -1,5 +1,6 @@
 //! Completes the verdict of a run. Every command, the lab, the library and properties call [`judge`] for a run whose verdict
-//! they show, and none of them changes that verdict afterwards. A gate does not, because it compares the findings of two builds.
+//! they show, and none of them changes that verdict afterwards.
+//! Only `explore --baseline` does without it, because it compares the findings of two builds.
 //!
 //! The run itself has decided whether it ran as written, ended healthy and lost too much. What is left needs further runs.
 

@@ -37,7 +37,7 @@ fn end_in_words(end: &TriedEnd, tested: &TestedAssumption) -> String {
         }
         (None, Err(why)) => format!("not tested with {words}, because {why}"),
         (None, Ok(figures)) => match differences(figures, tested.own, tested.value).as_slice() {
-            [] => format!("with {words}, the cost is about the same"),
+            [] => format!("with {words}, downtime and losses are similar"),
             changes => format!("with {words}, {}", enumerated(changes, "and")),
         },
     }

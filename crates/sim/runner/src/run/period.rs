@@ -72,9 +72,12 @@ fn written_ends(world: &World) -> (u64, Vec<String>) {
             end_ns = end_ns.max(last.start_ns.saturating_add(length.as_nanos()));
         }
 
-        let is_awaited = ledger.executions.is_empty() || matches!(entry.when, When::Every { .. });
-        let parent = entry.parent_for(StepKind::Restart).filter(|_| is_awaited);
-        let crashes = parent.and_then(|id| ledgers.iter().find(|it| it.id == id));
+        let Some(crash_id) = entry.parent_for(StepKind::Restart) else { continue };
+        let may_still_run = ledger.executions.is_empty() || matches!(entry.when, When::Every { .. });
+        if !may_still_run {
+            continue;
+        }
+        let crashes = ledgers.iter().find(|it| it.id == crash_id);
         let Some(crash) = crashes.and_then(|it| it.executions.last()) else { continue };
         if let Some(delay) = entry.delay_after_repeating_parent(plan) {
             end_ns = end_ns.max(crash.start_ns.saturating_add(delay.as_nanos()));
