@@ -62,7 +62,7 @@ const HOUSE: &[Arrows] = &[
     arrows(
         "processes",
         &["process-api", "preload"],
-        &["digest-io", "elf", "hex", "libc", "rand", "rand_chacha", "rustix", "serde_json", "sha2", "syscalls",
+        &["digest-io", "elf", "hex", "libc", "memchr", "rand", "rand_chacha", "rustix", "serde_json", "sha2", "syscalls",
           "which", "windows-sys", "xxhash-rust"],
     ),
     arrows("inspect", &["protocol", "observe", "formats", "process-api"], &["litemap"]),

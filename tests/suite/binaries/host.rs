@@ -37,7 +37,17 @@ fn assert_passes(servers: &Servers, version: Version, settings: &str, keys: &str
 #[track_caller]
 fn assert_passes_with_each_binary(settings: &str, keys: &str) {
     for servers in FIRST_SHARDS.iter() {
-        assert_passes(servers, Version::default(), settings, keys);
+        assert_passes(servers, Version::Redis70, settings, keys);
+    }
+}
+
+#[test]
+#[ignore = "needs server binaries"]
+fn a_binary_finds_its_nodes_conf_however_the_path_is_spelled() {
+    let keys = r#""timeline": [{ "at": "1s", "crash": "n1", "for": "4s" }],
+        "expect": [{ "event": "promoted", "node": "n4" }, { "role": { "node": "n1", "is": "replica" } }], "until": "10s""#;
+    for path in ["/data/nodes.conf", "./nodes.conf", "/var/lib/redis/nodes.conf"] {
+        assert_passes_with_each_binary(&format!(r#", "cluster-config-file": "{path}""#), keys);
     }
 }
 

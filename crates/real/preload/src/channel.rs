@@ -271,7 +271,7 @@ impl Function {
         (Self::IsActionPaused, &["isPausedActions"]),
         (Self::AreClientsPaused, &["areClientsPaused"]),
         (Self::IsScriptRunning, &["scriptIsRunning"]),
-        (Self::IsScriptBusy, &["scriptIsTimedout"]),
+        (Self::IsScriptBusy, &["scriptIsTimedout", "scriptIsTimedOut"]),
         (Self::MemoryState, &["getMaxmemoryState"]),
         (Self::DiskError, &["writeCommandsDeniedByDiskError"]),
         (Self::HasGoodReplicas, &["checkGoodReplicasStatus"]),

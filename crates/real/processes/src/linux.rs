@@ -33,7 +33,8 @@ use std::path::Path;
 use std::sync::Arc;
 
 use rcsim_process_api::{
-    Binary, BinaryError, BinaryProcess, Clock, Coverage, FileError, Identity, Input, Launch, Output,
+    BUS_PROTECTION, Binary, BinaryError, BinaryProcess, Clock, Coverage, FileError, Identity, Input, Launch,
+    Output,
 };
 
 use executable::Executable;
@@ -44,6 +45,7 @@ use server::Server;
 pub(crate) struct ServerBinary {
     executable: Arc<Executable>,
     identity: Identity,
+    protects_its_bus: bool,
 }
 
 impl ServerBinary {
@@ -60,15 +62,28 @@ impl ServerBinary {
                 "it is not a server: `--version` prints {first_line:?}; give the path of redis-server or valkey-server"
             ))
         })?;
+        let protects_its_bus = protects_its_bus(path, release).map_err(|error| refuse(error.to_string()))?;
         let path = path.display().to_string();
         let identity = Identity { path, product: product.to_owned(), release: release.to_owned(), sha256 };
-        Ok(Self { executable, identity })
+        Ok(Self { executable, identity, protects_its_bus })
     }
+}
+
+/// The protection is on by default since Redis 8.12. Every build of the branch `unstable` calls itself 255.255.255, so only
+/// its file tells whether it has the setting.
+fn protects_its_bus(path: &Path, release: &str) -> std::io::Result<bool> {
+    let numbers = release.split('.').map_while(|number| number.parse::<u32>().ok());
+    Ok(numbers.ge([8, 12])
+        && memchr::memmem::find(&std::fs::read(path)?, BUS_PROTECTION.as_bytes()).is_some())
 }
 
 impl Binary for ServerBinary {
     fn identity(&self) -> &Identity {
         &self.identity
+    }
+
+    fn protects_its_bus(&self) -> bool {
+        self.protects_its_bus
     }
 
     fn start(&self, launch: Launch) -> Result<Box<dyn BinaryProcess>, BinaryError> {

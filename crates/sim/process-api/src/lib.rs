@@ -20,8 +20,8 @@ pub use error::BinaryError;
 pub use file::{DATA_DIRECTORY, FileAnswer, FileError, FileId, FileRequest, OpenMode, RequestId};
 pub use host_files::{HostFiles, LeftFiles};
 pub use process::{
-    Binary, BinaryProcess, Clock, Exit, HANG_STACK, Identity, Input, Launch, LoopStep, Output, SANITIZER_END,
-    STACK_OVERFLOW, Task, Wait,
+    BUS_PROTECTION, Binary, BinaryProcess, Clock, Exit, HANG_STACK, Identity, Input, Launch, LoopStep,
+    Output, SANITIZER_END, STACK_OVERFLOW, Task, Wait,
 };
 pub use program::{
     Awaited, Dependency, FilesRead, Invocation, Launcher, Note, OutputWatcher, Reporters, Written,

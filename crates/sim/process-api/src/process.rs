@@ -29,11 +29,19 @@ pub trait Binary: Debug + Send + Sync {
     /// The operating system cannot start the process.
     fn start(&self, launch: Launch) -> Result<Box<dyn BinaryProcess>, BinaryError>;
 
+    /// Whether it refuses to start a cluster bus without TLS, unless [`BUS_PROTECTION`] is switched off.
+    fn protects_its_bus(&self) -> bool {
+        false
+    }
+
     /// The counters, if this is a build with `--coverage`.
     fn coverage(&self) -> Option<&dyn Coverage> {
         None
     }
 }
+
+/// The setting with which Redis refuses a cluster bus without TLS (DV-55).
+pub const BUS_PROTECTION: &str = "cluster-bus-port-protected-mode";
 
 /// Identifies a binary in reports.
 #[derive(Clone, Debug, PartialEq, Eq)]

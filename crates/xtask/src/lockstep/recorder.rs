@@ -37,6 +37,10 @@ impl Binary for RecordedBinary {
         self.binary.identity()
     }
 
+    fn protects_its_bus(&self) -> bool {
+        self.binary.protects_its_bus()
+    }
+
     fn start(&self, launch: Launch) -> Result<Box<dyn BinaryProcess>, BinaryError> {
         let has_file = launch.arguments.first().is_some_and(|first| !first.starts_with("--"));
         let transcript = Transcript {

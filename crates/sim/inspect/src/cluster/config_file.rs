@@ -1,7 +1,7 @@
 //! Follows a server's reads and writes of nodes.conf.
 //!
-//! A server either overwrites the file in place (NC-4), or writes a temporary file and renames it (DV-4). In both cases
-//! the save ends when the written file is closed.
+//! A server either overwrites the file in place (NC-4), or writes a temporary file and renames it (DV-4). Releases differ
+//! in when they close the file. So a save ends as soon as the file is closed, has its name, and is as durable as it will get.
 
 use rcsim_process_api::{FileAnswer, FileError, FileId, FileRequest, RequestId, Task};
 use rcsim_protocol::Epoch;
@@ -33,6 +33,7 @@ struct Save {
     is_temporary: bool,
     text: Vec<u8>,
     is_synced: bool,
+    is_closed: bool,
     is_renamed: bool,
     is_directory_synced: bool,
     has_failed: bool,
@@ -65,6 +66,7 @@ impl ConfigFile {
         if let FileRequest::Open { path, .. } = request {
             let suffix = base_name(path).strip_prefix(base_name(file_name))?;
             if suffix.is_empty() || suffix.starts_with(".tmp") {
+                self.end_closed_save(observations);
                 self.awaited = Some((id, Awaited::Open { is_temporary: !suffix.is_empty() }));
                 self.task = Some(task);
                 observations.push(Observation::ConfigOpened);
@@ -88,13 +90,28 @@ impl ConfigFile {
             FileRequest::Rename { to, .. } if base_name(to) == base_name(file_name) => {
                 self.awaited = Some((id, Awaited::Rename));
             }
-            FileRequest::Close { file } if *file == save.file => self.finish_save(observations),
+            FileRequest::Close { file } if *file == save.file => {
+                save.is_closed = true;
+                self.end_complete_save(observations);
+            }
             _ => (),
         }
         None
     }
 
-    pub(super) fn on_answer(&mut self, id: RequestId, answer: &Result<FileAnswer, FileError>) {
+    /// The main thread has turned to other work, so a save of its own that lacks a step will not get it.
+    pub(super) fn on_other_work(&mut self, observations: &mut Vec<Observation>) {
+        if self.task == Some(Task::MainThread) && self.awaited.is_none() {
+            self.end_closed_save(observations);
+        }
+    }
+
+    pub(super) fn on_answer(
+        &mut self,
+        id: RequestId,
+        answer: &Result<FileAnswer, FileError>,
+        observations: &mut Vec<Observation>,
+    ) {
         let Some((_, awaited)) = self.awaited.take_if(|(request, _)| *request == id) else { return };
         match (awaited, answer, &mut self.open) {
             (Awaited::Open { is_temporary }, Ok(FileAnswer::Opened(file)), open) => {
@@ -108,6 +125,7 @@ impl ConfigFile {
             (Awaited::DirectorySync, _, Some(save)) => save.is_directory_synced = true,
             (Awaited::Read | Awaited::Write, ..) => (),
         }
+        self.end_complete_save(observations);
     }
 
     /// Whether the server found no nodes.conf at its start, or an empty one.
@@ -145,8 +163,14 @@ impl ConfigFile {
         parse_epochs(self.text()).unwrap_or_default()
     }
 
-    fn finish_save(&mut self, observations: &mut Vec<Observation>) {
-        let Some(save) = self.open.take() else { return };
+    fn end_complete_save(&mut self, observations: &mut Vec<Observation>) {
+        if self.open.as_ref().is_some_and(|save| !save.lacks_step()) {
+            self.end_closed_save(observations);
+        }
+    }
+
+    fn end_closed_save(&mut self, observations: &mut Vec<Observation>) {
+        let Some(save) = self.open.take_if(|save| save.is_closed) else { return };
         if !save.text.is_empty() && !save.has_failed && save.is_renamed == save.is_temporary {
             let is_synced = save.is_synced && save.is_directory_synced == save.is_temporary;
             observations.push(Observation::ConfigSaved { is_synced });
@@ -162,10 +186,17 @@ impl Save {
             is_temporary,
             text: Vec::new(),
             is_synced: false,
+            is_closed: false,
             is_renamed: false,
             is_directory_synced: false,
             has_failed: false,
         }
+    }
+
+    /// Whether a temporary file has not got its name yet, or is durable although that name is not.
+    fn lacks_step(&self) -> bool {
+        let lacks_directory_sync = self.is_synced && !self.is_directory_synced;
+        self.is_temporary && !self.has_failed && (!self.is_renamed || lacks_directory_sync)
     }
 }
 

@@ -84,7 +84,7 @@ impl ClusterInspector {
     /// Takes note of an input, and returns whether it belongs to the bus.
     pub(crate) fn on_input(&mut self, input: &Input, settings: &Settings) -> bool {
         if let Input::FileAnswer(request, answer) = input {
-            self.config_file.on_answer(*request, answer);
+            self.config_file.on_answer(*request, answer, &mut self.observations);
         }
         self.bus.on_input(input, settings.bus_port())
     }
@@ -103,6 +103,9 @@ impl ClusterInspector {
         settings: &Settings,
         registry: &mut Registry,
     ) -> bool {
+        if matches!(output, Output::Connect(..) | Output::Send(..)) {
+            self.config_file.on_other_work(&mut self.observations);
+        }
         match output {
             Output::Listen { port, is_open: true } => self.is_listening |= *port == settings.bus_port(),
             Output::Connect(socket, remote) => {
@@ -151,6 +154,9 @@ impl ClusterInspector {
             }
             self.protocol.slot_moves.note_command(&command);
             self.commands.push(command);
+        }
+        if wait.is_polling || has_exited {
+            self.config_file.on_other_work(&mut self.observations);
         }
         let wait = Wait { is_polling: wait.is_polling && !has_exited, ..wait };
         if self.table.is_none() && (wait.is_polling || (self.is_listening && (may_start || has_exited))) {

@@ -108,6 +108,9 @@ impl Binaries {
             known_release.unwrap_or(Release::closest_to_server(&identity.product, &identity.release));
         node.configuration =
             Configuration::new(settings_of_node(scenario, &node.name, &node.changed_settings), release);
+        if binary.protects_its_bus() {
+            node.configuration.open_bus();
+        }
         node.configuration.add_binary_settings(given_settings(scenario, &node.name, &node.changed_settings));
         let server = format!("{} {}", identity.product, identity.release);
         for setting in node.configuration.unknown_settings.clone() {

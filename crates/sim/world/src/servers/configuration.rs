@@ -104,6 +104,12 @@ impl Configuration {
         configuration
     }
 
+    /// Lets a server start whose bus would need TLS, which is not simulated. A setting of the scenario overrides this.
+    pub(super) fn open_bus(&mut self) {
+        self.lines
+            .insert(DEFAULTS.len(), (rcsim_process_api::BUS_PROTECTION.to_owned(), vec!["no".to_owned()]));
+    }
+
     /// Adds those of the settings that only binaries get. The binary itself judges them.
     pub(super) fn add_binary_settings<'a>(&mut self, given: impl Iterator<Item = &'a (String, String)>) {
         for (name, value) in given {

@@ -26,6 +26,7 @@ impl Kernel {
             .or_else(|| self.task_call(call))
             .or_else(|| self.socket_call(call))
             .or_else(|| self.file_call(call))
+            .or_else(|| self.timer_call(call))
             .or_else(|| self.machine.answer(call, &mut self.stores))
             .unwrap_or_else(|| Err(refuse(call.number)))
     }

@@ -77,7 +77,7 @@ impl Kernel {
         })
     }
 
-    fn timer_call(&mut self, call: &Call<'_>) -> Option<CallResult> {
+    pub(super) fn timer_call(&mut self, call: &Call<'_>) -> Option<CallResult> {
         let input = call.inputs[0];
         let id = TimerName::Id(call.at(0));
         let file = TimerName::Descriptor(call.at(0));

@@ -117,7 +117,7 @@ fn a_fail_of_a_node_that_was_never_heard_is_a_guess_after_the_node_timeout() {
 #[test]
 fn a_fail_after_a_strangers_answer_is_a_mismatch_even_if_the_address_is_back() {
     for (version, expected) in
-        [(Version::Valkey91, EventKind::IdMismatch), (Version::default(), EventKind::Fail)]
+        [(Version::Valkey91, EventKind::IdMismatch), (Version::Redis70, EventKind::Fail)]
     {
         let mut bench = Bench::member_of_version(B, version);
         let pong = bench.heartbeat(F, &[]);

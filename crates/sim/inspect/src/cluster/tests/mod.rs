@@ -91,7 +91,7 @@ struct Bench {
 impl Bench {
     /// A process that has not run yet.
     fn new(me: NodeIx) -> Bench {
-        Bench::of_version(me, Version::default())
+        Bench::of_version(me, Version::Redis70)
     }
 
     fn of_version(me: NodeIx, version: Version) -> Bench {
@@ -111,7 +111,7 @@ impl Bench {
 
     /// A member of [`CLUSTER`] with a working link to every other member.
     fn member(me: NodeIx) -> Bench {
-        Bench::member_of_version(me, Version::default())
+        Bench::member_of_version(me, Version::Redis70)
     }
 
     fn member_of_version(me: NodeIx, version: Version) -> Bench {

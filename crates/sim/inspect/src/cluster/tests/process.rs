@@ -32,16 +32,30 @@ fn a_loaded_file_gives_the_epochs() {
 }
 
 #[test]
-fn a_save_is_durable_only_with_all_its_fsyncs() {
-    let rename = FileRequest::Rename { from: "/data/nodes.conf.tmp-7".into(), to: "/data/nodes.conf".into() };
-    let sync_directory = FileRequest::Sync { file: FileId(2) };
-    let saved = |fsync| vec![Event::ConfigSaved { fsync }];
+fn a_save_is_durable_only_with_all_its_fsyncs_whenever_its_file_is_closed() {
+    let rename =
+        || FileRequest::Rename { from: "/data/nodes.conf.tmp-7".into(), to: "/data/nodes.conf".into() };
+    let sync_directory = || FileRequest::Sync { file: FileId(2) };
     let mut bench = Bench::member(B);
-    assert_eq!(bench.save("nodes.conf", 0, &[SYNC]), saved(true));
-    assert_eq!(bench.save("nodes.conf", 0, &[]), saved(false));
-    assert_eq!(bench.save("nodes.conf.tmp-7", 0, &[SYNC, rename.clone(), sync_directory]), saved(true));
-    assert_eq!(bench.save("nodes.conf.tmp-7", 0, &[SYNC, rename]), saved(false));
-    assert_eq!(bench.save("nodes.conf.tmp-7", 0, &[SYNC]), []);
+    for (name, before_close, after_close, fsync) in [
+        ("nodes.conf", vec![SYNC], vec![], Some(true)),
+        ("nodes.conf", vec![], vec![], Some(false)),
+        ("nodes.conf.tmp-7", vec![SYNC, rename(), sync_directory()], vec![], Some(true)),
+        ("nodes.conf.tmp-7", vec![SYNC, rename()], vec![], Some(false)),
+        ("nodes.conf.tmp-7", vec![SYNC], vec![], None),
+        // As Valkey saves since 9.1.3.
+        ("nodes.conf.tmp-7", vec![SYNC], vec![rename(), sync_directory()], Some(true)),
+        ("nodes.conf.tmp-7", vec![SYNC], vec![rename()], Some(false)),
+        ("nodes.conf.tmp-7", vec![], vec![rename()], Some(false)),
+    ] {
+        let mut events = bench.save(name, 0, &before_close);
+        for request in after_close.clone() {
+            events.extend(bench.file(request, FileAnswer::Done));
+        }
+        events.extend(bench.run());
+        let expected = Vec::from_iter(fsync.map(|fsync| Event::ConfigSaved { fsync }));
+        assert_eq!(events, expected, "{before_close:?}, close, {after_close:?}");
+    }
 }
 
 #[test]

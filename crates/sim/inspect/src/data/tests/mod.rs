@@ -111,7 +111,7 @@ impl Bench {
     fn starting(settings: &[(&str, &str)]) -> Bench {
         let mut start = Start {
             settings: Settings::default(),
-            series: Version::default().into(),
+            series: Version::Redis70.into(),
             command_keys: COMMAND_KEYS,
         };
         for (name, value) in settings {
@@ -199,7 +199,7 @@ impl Bench {
             process: &self.process,
             clock: Clock { monotonic_ns: 0, wall_ns: 0 },
             registry: &mut self.registry,
-            series: Version::default().into(),
+            series: Version::Redis70.into(),
             command_keys: COMMAND_KEYS,
             settings: &mut self.settings,
             cluster: self.cluster,

@@ -64,7 +64,9 @@ impl DiskRequests {
     /// What an open file is to the server. A temporary file has the final name in its own.
     pub(super) fn kind_of(&self, file: FileId, settings: &Settings) -> ServerFile {
         match self.files.path(file) {
-            Some(path) if path.contains(&settings.cluster_config_file) => ServerFile::NodesConf,
+            Some(path) if path.contains(settings.cluster_config_file.trim_start_matches("./")) => {
+                ServerFile::NodesConf
+            }
             Some(path) if path.contains(&settings.appendfilename) => ServerFile::Aof,
             _ => ServerFile::Other,
         }
@@ -102,7 +104,7 @@ impl DiskRequests {
             }
             FileRequest::Sync { file } => _ = self.aof_syncs.remove(file),
             FileRequest::Close { file } => {
-                let is_unsynced = self.aof_syncs.remove(file) && self.files.is_dirty(file, &cx.machine.disk);
+                let is_unsynced = self.aof_syncs.remove(file) && self.files.is_dirty(file, cx.machine);
                 let is_missed = is_unsynced && aof_syncs::limit_of(settings).is_some();
                 cx.io.binaries.count_missed_fsyncs(is_missed.into());
             }
@@ -114,7 +116,7 @@ impl DiskRequests {
     /// thread waits for the disk is not the server's fault.
     pub(super) fn check_aof(&mut self, settings: &Settings, cx: &mut HostContext<'_>) {
         // A write may have failed, and the file may have been removed.
-        self.aof_syncs.retain(&|file| self.files.is_dirty(file, &cx.machine.disk));
+        self.aof_syncs.retain(&|file| self.files.is_dirty(file, cx.machine));
         let is_held_up = self.pending.values().any(|(task, _)| *task == Task::BackgroundThread);
         let limit = if is_held_up { None } else { aof_syncs::limit_of(settings) };
         let overdue = self.aof_syncs.take_overdue(cx.now(), limit);
@@ -123,7 +125,7 @@ impl DiskRequests {
 
     /// Counts it if an orderly shutdown leaves writes to the AOF unsynced, under any `appendfsync`.
     pub(super) fn check_aof_at_shutdown(&mut self, cx: &mut HostContext<'_>) {
-        self.aof_syncs.retain(&|file| self.files.is_dirty(file, &cx.machine.disk));
+        self.aof_syncs.retain(&|file| self.files.is_dirty(file, cx.machine));
         cx.io.binaries.count_missed_fsyncs(u64::from(!self.aof_syncs.is_empty()));
     }
 
@@ -147,7 +149,7 @@ impl DiskRequests {
         }
         let (stage, due) = match request {
             FileRequest::Sync { .. } if !uses_disk => return done(id, task, Ok(FileAnswer::Done)),
-            FileRequest::Sync { file } => match self.files.start_fsync(file, &mut cx.machine.disk, now) {
+            FileRequest::Sync { file } => match self.files.start_fsync(file, cx.machine, now) {
                 (FsyncAnswer::At(op, at), file) => (Stage::Syncing { op, file, since: now }, Some(at)),
                 (FsyncAnswer::Stalled(op), file) => (Stage::Syncing { op, file, since: now }, None),
             },

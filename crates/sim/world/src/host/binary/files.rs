@@ -3,6 +3,7 @@
 //! A file in the data directory has the same name on the disk as the model's file, so a host can restart as the model or
 //! as a binary. The disk knows no directories: a directory exists if it contains a file, or if this process created or emptied it.
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use litemap::LiteMap;
@@ -84,15 +85,16 @@ impl Files {
     pub(super) fn start_fsync(
         &self,
         file: FileId,
-        disk: &mut Disk,
+        machine: &mut Machine,
         now: Nanos,
     ) -> (FsyncAnswer, Option<String>) {
         if let Some(OpenFile::Linked(path)) = self.open.get(&file)
-            && let Ok(answer) = disk.fsync(now, name_on_disk(path))
+            && let name = name_on_disk(path, machine)
+            && let Ok(answer) = machine.disk.fsync(now, &name)
         {
-            return (answer, Some(name_on_disk(path).to_owned()));
+            return (answer, Some(name.into_owned()));
         }
-        (disk.fsync_directory(now), None)
+        (machine.disk.fsync_directory(now), None)
     }
 
     /// Whether a request writes to the data disk, so that disk faults and disk traps apply to it.
@@ -121,8 +123,8 @@ impl Files {
     }
 
     /// Whether an open file has a name on the data disk, and contents that no fsync has covered.
-    pub(super) fn is_dirty(&self, file: FileId, disk: &Disk) -> bool {
-        self.path(file).is_some_and(|path| disk.is_dirty(name_on_disk(path)))
+    pub(super) fn is_dirty(&self, file: FileId, machine: &Machine) -> bool {
+        self.path(file).is_some_and(|path| machine.disk.is_dirty(&name_on_disk(path, machine)))
     }
 
     /// The whole content of an open file.
@@ -157,8 +159,8 @@ impl Files {
             Err(FileError::NotFound) if mode.creates && self.is_directory(parent_of(path), machine) => true,
             Err(error) => return Err(error),
         };
-        let at =
-            if must_create { writable_disk(path, machine)?.create(now, name_on_disk(path)) } else { now };
+        let name = name_on_disk(path, machine);
+        let at = if must_create { writable_disk(path, machine)?.create(now, &name) } else { now };
         Ok((self.add_open_file(OpenFile::Linked(path.to_owned())), at))
     }
 
@@ -179,7 +181,8 @@ impl Files {
         let start = offset.map_or(self.content(file, machine)?.len(), |offset| offset as usize);
         match self.open.get_mut(&file) {
             Some(OpenFile::Linked(path)) => {
-                writable_disk(path, machine)?.write_at(now, name_on_disk(path), start, bytes).map_err(errno)
+                let name = name_on_disk(path, machine);
+                writable_disk(path, machine)?.write_at(now, &name, start, bytes).map_err(errno)
             }
             Some(OpenFile::Unlinked(key)) => {
                 let content = self.unlinked.get_mut(key).ok_or(FileError::Io)?;
@@ -200,7 +203,8 @@ impl Files {
     ) -> Result<Nanos, FileError> {
         match self.open.get_mut(&file).ok_or(FileError::Io)? {
             OpenFile::Linked(path) => {
-                writable_disk(path, machine)?.truncate(now, name_on_disk(path), length).map_err(errno)
+                let name = name_on_disk(path, machine);
+                writable_disk(path, machine)?.truncate(now, &name, length).map_err(errno)
             }
             OpenFile::Unlinked(key) => {
                 self.unlinked.get_mut(key).ok_or(FileError::Io)?.resize(length, 0);
@@ -237,7 +241,8 @@ impl Files {
                 *file = OpenFile::Linked(to.to_owned());
             }
         }
-        rename(writable_disk(to, machine)?, now, name_on_disk(from), name_on_disk(to)).map_err(errno)
+        let [old, new] = [from, to].map(|path| name_on_disk(path, machine));
+        rename(writable_disk(to, machine)?, now, &old, &new).map_err(errno)
     }
 
     fn unlink(&mut self, path: &str, machine: &mut Machine, now: Nanos) -> Result<Nanos, FileError> {
@@ -245,7 +250,8 @@ impl Files {
         writable_disk(path, machine)?;
         self.give_up_name(path, machine);
         self.directories.insert(parent_of(path).to_owned());
-        writable_disk(path, machine)?.unlink(now, name_on_disk(path)).map_err(errno)
+        let name = name_on_disk(path, machine);
+        writable_disk(path, machine)?.unlink(now, &name).map_err(errno)
     }
 
     /// Gives the open files of a path a shared copy of the content, because the path is about to lose its file.
@@ -304,7 +310,7 @@ impl Files {
     fn names_in(&self, directory: &str, machine: &Machine) -> BTreeSet<String> {
         let in_data = |name: &str| match name.starts_with('/') {
             true => name.to_owned(),
-            false => format!("{DATA_DIRECTORY}/{name}"),
+            false => format!("{DATA_DIRECTORY}/{}", within_data_directory(name)),
         };
         let prefix = format!("{}/", directory.trim_end_matches('/'));
         let paths = disk_of(directory, machine).names().map(in_data).chain(self.directories.iter().cloned());
@@ -339,9 +345,9 @@ impl Files {
 /// The quirk that matters to a request, if it puts a file that was not synced in the place of another one.
 pub(super) fn quirk_of_rename(request: &FileRequest, machine: &Machine) -> Option<Quirk> {
     let FileRequest::Rename { from, to } = request else { return None };
-    let is_nodes_conf = name_on_disk(to) == name_on_disk(&machine.settings.cluster_config_file);
+    let is_nodes_conf = name_on_disk(to, machine) == machine.settings.cluster_config_file;
     let quirk = if is_nodes_conf { Quirk::UnsyncedNodesConf } else { Quirk::UnsyncedRenames };
-    (machine.disk.is_dirty(name_on_disk(from)) && read(to, machine).is_some()).then_some(quirk)
+    (machine.disk.is_dirty(&name_on_disk(from, machine)) && read(to, machine).is_some()).then_some(quirk)
 }
 
 fn status(content: Result<&[u8], FileError>) -> Result<FileAnswer, FileError> {
@@ -353,8 +359,22 @@ fn status(content: Result<&[u8], FileError>) -> Result<FileAnswer, FileError> {
 }
 
 /// The name of a file on its disk: relative for a file in the data directory, otherwise the whole path.
-fn name_on_disk(path: &str) -> &str {
-    path.strip_prefix(DATA_DIRECTORY).and_then(|rest| rest.strip_prefix('/')).unwrap_or(path)
+/// The model and the checks find nodes.conf under the name in the settings, however that spells its path.
+fn name_on_disk<'a>(path: &'a str, machine: &Machine) -> Cow<'a, str> {
+    let name = within_data_directory(path);
+    let nodes_conf = &machine.settings.cluster_config_file;
+    if name != nodes_conf && name == within_data_directory(nodes_conf) {
+        Cow::Owned(nodes_conf.clone())
+    } else {
+        Cow::Borrowed(name)
+    }
+}
+
+fn within_data_directory(path: &str) -> &str {
+    [DATA_DIRECTORY, "."]
+        .iter()
+        .find_map(|folder| path.strip_prefix(folder)?.strip_prefix('/'))
+        .unwrap_or(path)
 }
 
 fn parent_of(path: &str) -> &str {
@@ -366,7 +386,7 @@ fn is_config_path(path: &str) -> bool {
 }
 
 fn read<'a>(path: &str, machine: &'a Machine) -> Option<&'a [u8]> {
-    disk_of(path, machine).read(name_on_disk(path))
+    disk_of(path, machine).read(&name_on_disk(path, machine))
 }
 
 fn disk_of<'a>(path: &str, machine: &'a Machine) -> &'a Disk {
