@@ -35,12 +35,22 @@ fn properties_agree_with_a_single_run() {
 #[test]
 #[should_panic(expected = "no case has tested")]
 fn a_test_with_hold_fails_if_no_case_had_anything_to_check() {
+    hold_cases_without_clients(2);
+}
+
+#[test]
+#[should_panic(expected = "no case has tested")]
+fn a_test_with_hold_fails_if_its_only_case_had_nothing_to_check() {
+    hold_cases_without_clients(1);
+}
+
+fn hold_cases_without_clients(count: u32) {
     let without_clients = r#"{ "name": "x", "until": "5s", "expect": [{ "lost-acknowledged-writes": 0 }],
         "cluster": { "settings": { "cluster-node-timeout": "1s" } } }"#;
     let cases =
         cases_of(rcsim::parse(without_clients).expect("it is valid"), timelines(&[Family::Pause], 1..=1));
     let config = ProptestConfig {
-        cases: 2,
+        cases: count,
         rng_seed: RngSeed::Fixed(1),
         failure_persistence: None,
         ..ProptestConfig::default()

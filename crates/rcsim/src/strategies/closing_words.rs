@@ -56,12 +56,22 @@ impl Drop for ClosingWords {
         if let Some(report) = self.report.get() {
             eprintln!("\n{report}\n");
         }
-        // `prop_flat_map` makes a new strategy for each case, and a line for each would say nothing.
+        let has_passed = !*self.has_failed.get_mut() && !std::thread::panicking();
+        // `prop_flat_map` makes a new strategy for each case, and a line for each would say nothing. But this case may be the
+        // last, so it cannot leave an expectation to later ones.
         if *self.cases.get_mut() < 2 {
+            let lack = HELD.try_with(|held| held.borrow().untested_expectation()).unwrap_or_default();
+            if let Some(lack) = lack
+                && has_passed
+                && *self.cases.get_mut() == 1
+            {
+                HELD.take();
+                panic!("{lack}");
+            }
             return;
         }
         let coverage = HELD.try_with(RefCell::take).unwrap_or_default();
-        if coverage.cases() > 0 && !*self.has_failed.get_mut() && !std::thread::panicking() {
+        if coverage.cases() > 0 && has_passed {
             if let Some(lack) = coverage.why_untested() {
                 panic!("{lack}");
             }

@@ -100,6 +100,11 @@ impl Coverage {
         if self.has_faults && !self.has_effective_faults {
             return Some("not judged: no fault of any case has had an effect".to_owned());
         }
+        self.untested_expectation()
+    }
+
+    /// The same for the expectations alone.
+    pub(super) fn untested_expectation(&self) -> Option<String> {
         let (text, why) =
             self.empty_expectations.iter().find(|(text, _)| !self.met_expectations.contains(*text))?;
         Some(format!("not judged: no case has tested that {text}: {why}"))
