@@ -132,6 +132,7 @@ impl Facts {
         self.disk_faults.observe(record, world);
         self.edits.observe(record, world);
         self.blind_spots.observe(record, world);
+        self.claims.look_at_strangers(world);
         let Some(place) = record.place.filter(|place| place.index() < self.identities.len()) else { return };
         self.note_process(place, record);
         PowerLosses::observe(self, place, record, world);

@@ -531,7 +531,9 @@ impl Server<'_> {
 /// meet (EP-6); a node that does not respond claims the slot with a greater epoch; or no event has said yet how the node
 /// got the slot.
 fn owner(slot: Slot, history: &History, servers: &[Server<'_>]) -> Option<Place> {
-    let claiming = servers.iter().filter(|server| server.node.owner(slot) == Some(server.me));
+    let claiming = servers.iter().filter(|server| {
+        server.node.owner(slot) == Some(server.me) && !history.claims.is_stranger(server.place)
+    });
     let mut servers = claiming.map(|server| (server.place, server.node.config_epoch()));
     let (mut owner, mut epoch) = servers.next()?;
     let mut is_tie = false;

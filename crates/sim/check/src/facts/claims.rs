@@ -2,10 +2,13 @@
 //!
 //! A claim is read again only when its node changes something about itself. It outlives the process: a dead master
 //! still owns its slots until another node claims them with a greater epoch.
+//!
+//! A node that has never met the cluster may give itself the cluster's slots. Epochs only order the claims of one cluster,
+//! so the claim of such a stranger does not count until the two meet.
 
 use std::collections::BTreeSet;
 
-use rcsim_observe::{Event, Place, WorldView};
+use rcsim_observe::{Event, NodeView, Place, WorldView};
 use rcsim_protocol::{Epoch, NodeFlags, NodeIx, Slot, SlotSet};
 
 /// What a node claims for itself.
@@ -42,6 +45,9 @@ pub(crate) struct Claims {
     former: Vec<Claim>,
     /// The slots that a master has ever claimed.
     pub(crate) ever_claimed: SlotSet,
+    /// The places that have owned slots, or have known a node that does.
+    members: BTreeSet<Place>,
+    strangers: BTreeSet<Place>,
 }
 
 impl Claims {
@@ -65,6 +71,9 @@ impl Claims {
         }
         let Some(node) = world.node(place) else { return };
         let Some(myself) = node.peer(node.me()) else { return };
+        if !self.admit(place, node, &myself.slots, world) {
+            return;
+        }
         let is_master = myself.flags.any(NodeFlags::MASTER);
         let is_same_epoch =
             |it: &&Claim| (it.node, it.is_master, it.epoch) == (node.me(), is_master, myself.config_epoch);
@@ -91,6 +100,44 @@ impl Claims {
         if is_new {
             self.find_overlaps(place);
         }
+    }
+
+    /// Whether the node at this place claims slots of a cluster that it has never met.
+    pub(crate) fn is_stranger(&self, place: Place) -> bool {
+        self.strangers.contains(&place)
+    }
+
+    /// Reads the claims of the strangers that have met the cluster by now, and returns their places.
+    pub(crate) fn look_at_strangers(&mut self, world: &dyn WorldView) -> Vec<Place> {
+        let mut strangers = Vec::from_iter(self.strangers.iter().copied());
+        strangers.iter().for_each(|place| self.look_at(*place, world));
+        strangers.retain(|place| !self.is_stranger(*place));
+        strangers
+    }
+
+    /// Decides whether a node with these slots is a stranger, and returns whether its claim counts.
+    fn admit(&mut self, place: Place, node: &dyn NodeView, slots: &SlotSet, world: &dyn WorldView) -> bool {
+        if self.members.contains(&place) {
+            return true;
+        }
+        let has_met = self.owning().any(|(other, claim)| {
+            node.peer(claim.node).is_some()
+                || world.node(other).is_some_and(|it| it.peer(node.me()).is_some())
+        });
+        // New nodes that take over from a dead cluster are its successors.
+        let has_rival = self
+            .owning()
+            .any(|(other, claim)| world.node(other).is_some() && !claim.slots.is_disjoint(slots));
+        let is_first_look = self.of(place).is_none();
+        if !has_met && !is_first_look && (has_rival || self.is_stranger(place) && !slots.is_empty()) {
+            self.strangers.insert(place);
+            return false;
+        }
+        self.strangers.remove(&place);
+        if has_met || !slots.is_empty() {
+            self.members.insert(place);
+        }
+        true
     }
 
     fn find_overlaps(&mut self, place: Place) {

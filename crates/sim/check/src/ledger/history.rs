@@ -108,6 +108,14 @@ impl History {
         self.disk_faults.observe(record, world);
         self.edits.observe(record, world);
         self.look_at_imports(world);
+        for newcomer in self.claims.look_at_strangers(world) {
+            // No master of this cluster has voted for its epoch.
+            let raised =
+                self.hosts[newcomer].unvoted_epoch.clone().unwrap_or_else(|| Arc::new(record.clone()));
+            let slots = own_slots(newcomer, world);
+            self.claim(newcomer, &slots, record, &|_, _| Handover::UnvotedEpoch(Arc::clone(&raised)));
+            self.rank_claims(newcomer, record);
+        }
         let Some(place) = record.place.filter(|place| place.index() < self.claimed.len()) else { return };
         let changes_claim = Claims::may_change(&record.event, world.node(place).map(|node| node.me()));
         if changes_claim {
@@ -119,7 +127,7 @@ impl History {
         self.note_data(place, record, world);
         self.note_migration(place, record, world);
         self.note_atomic_migration(place, record, world);
-        if changes_claim {
+        if changes_claim && !self.claims.is_stranger(place) {
             self.note_claim(place, record, world);
             // The claim already has the epoch of a later event, and only that event tells how the node got it.
             if !turn.later().any(|event| matches!(event, Event::ConfigEpochChanged { .. })) {
