@@ -58,7 +58,8 @@ class Work:
 
 def scenario(until: str, timeout: str, clients: list[Json], **keys: Any) -> str:
     """A scenario that states all defaults which differ between versions, so that each version does the same work."""
-    cluster = {**keys.pop("cluster", {}), "settings": {"cluster-node-timeout": timeout, **keys.pop("settings", {})}}
+    settings = {"cluster-node-timeout": timeout, **keys.pop("settings", {})}
+    cluster = {"version": "redis-7.0", **keys.pop("cluster", {}), "settings": settings}
     clients = [{"concurrency": 1, **client} for client in clients]
     fixed = {"disk": {"fsync": "1ms"}, "end": "judged" if "nemesis" in keys else "until"}
     return json.dumps({"name": "timed", "cluster": cluster, "clients": clients, "until": until, **fixed, **keys})
@@ -147,7 +148,7 @@ RUN = "run {file} --seed 3 -q"
 ZONE_CUT = [{"at": "3s", "partition": [["zone:b"], ["*"]], "for": "10s"}]
 DOCTOR = Work("doctor, 200 nodes", "doctor {file}", node_table, 200)
 WORKS = [
-    Work("the default search, 300 seeds", "explore --seed 5000 --seeds 300 --jobs 1"),
+    Work("the default search, 300 seeds", "explore --seed 5000 --seeds 300 --jobs 1 --set version=redis-7.0"),
     Work("a sweep of a scenario, 300 seeds", "explore {file} --seeds 300 --jobs 1", durability, 60),
     Work("40 minutes with random faults", RUN, soak, 2400, has_growth=True),
     Work("2,000 faults on a timeline", RUN, many_faults, 2000, has_growth=True),
@@ -169,7 +170,7 @@ WORKS = [
     Work("6 idle nodes for 8 hours", RUN, lambda _: idle(6, 8 * 3600)),
     Work("400 idle nodes for 20 s", RUN, lambda _: idle(400, 20)),
     Work("6 server binaries for 90 s with faults", RUN + " --server redis-server", durability, 90),
-    Work("`serve`, 300,000 pipelined SETs", f"serve --speed 0 --port {PORT}"),
+    Work("`serve`, 300,000 pipelined SETs", f"serve --speed 0 --port {PORT} --set version=redis-7.0"),
 ]
 WORKLOADS = [
     "registers",

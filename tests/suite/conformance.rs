@@ -177,7 +177,7 @@ fn ks_1_keys_have_the_slots_that_real_servers_gave_them() {
 /// The six nodes before they know of each other; they are introduced to n1 after two seconds.
 const BARE: &str = r#"{
   "name": "created by commands",
-  "cluster": { "formed": false, "settings": { "repl-diskless-sync-delay": 0, "cluster-node-timeout": "2s" } },
+  "cluster": { "version": "redis-7.0", "formed": false, "settings": { "repl-diskless-sync-delay": 0, "cluster-node-timeout": "2s" } },
   "timeline": [
     { "at": "2s", "command": { "node": ["n2", "n3", "n4", "n5", "n6"], "argv": ["CLUSTER", "MEET", "ip-of:n1", "port-of:n1"] } }
   ],
@@ -245,6 +245,7 @@ fn cm_reading_commands_answer_as_a_real_cluster_of_six() {
 const CLUSTER_DOWN: &str = r#"{
   "name": "cluster down",
   "cluster": {
+    "version": "redis-7.0",
     "settings": { "cluster-node-timeout": "2s" },
     "nodes": [
       { "name": "n1", "slots": "0-5461" },
@@ -314,7 +315,8 @@ fn settled(command: &str, reply: &Reply) -> Vec<String> {
 
 #[test]
 fn cm_cluster_info_of_every_node_after_half_a_minute_of_quiet() {
-    let mut console = Console::new(Scenario::named("quiet"));
+    let mut console =
+        Console::new(parse(r#"{ "name": "quiet", "cluster": { "version": "redis-7.0" } }"#, "quiet"));
     console.wait_until(30);
     (1..=6).for_each(|node| console.ask(node, "CLUSTER INFO"));
     for (node, reply) in (1..=6).zip(console.run().0) {

@@ -15,7 +15,7 @@ fn run(text: &str, seed: u64) -> Summary {
 /// How many writes a single master answers in ten seconds, with this many clients that wait for each answer.
 fn synced_writes(concurrency: u32) -> u64 {
     let text = format!(
-        r#"{{ "cluster": {{ "masters": 1, "replicas": 0, "settings": {{ "appendonly": "yes", "appendfsync": "always" }} }},
+        r#"{{ "cluster": {{ "version": "redis-7.0", "masters": 1, "replicas": 0, "settings": {{ "appendonly": "yes", "appendfsync": "always" }} }},
              "disk": {{ "fsync": "11ms" }}, "network": {{ "latency": "20us" }},
              "clients": [{{ "name": "c1", "pacing": "closed", "concurrency": {concurrency}, "reads": "0%", "timeout": "5s" }}],
              "until": "10s" }}"#
@@ -38,7 +38,7 @@ fn lp_6_one_fsync_is_for_all_replies_of_a_turn() {
 fn lp_8_a_timer_that_ticks_once_a_second_makes_everything_late() {
     let medians = |hz: u32| {
         let text = format!(
-            r#"{{ "cluster": {{ "settings": {{ "cluster-node-timeout": "1s", "hz": {hz} }} }},
+            r#"{{ "cluster": {{ "version": "redis-7.0", "settings": {{ "cluster-node-timeout": "1s", "hz": {hz} }} }},
                  "timeline": [{{ "at": "20s", "crash": "n1" }}], "until": "40s" }}"#
         );
         let mut failed = Vec::new();
@@ -67,7 +67,7 @@ fn lp_8_a_timer_that_ticks_once_a_second_makes_everything_late() {
 /// In how many of ten runs a vote left before it was saved. `blocks` acts on the voter n1 right before it is asked.
 fn early_votes(blocks: &str) -> usize {
     let text = format!(
-        r#"{{ "cluster": {{ "settings": {{ "cluster-node-timeout": "1s", "enable-debug-command": "yes" }} }},
+        r#"{{ "cluster": {{ "version": "redis-7.0", "settings": {{ "cluster-node-timeout": "1s", "enable-debug-command": "yes" }} }},
              "timeline": [
                {{ "at": "10s", {blocks} }},
                {{ "at": "10100ms", "command": {{ "node": "n5", "argv": ["CLUSTER", "FAILOVER", "FORCE"] }} }}

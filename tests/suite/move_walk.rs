@@ -111,6 +111,7 @@ struct Aftermath {
 /// The cluster with its keys, right before the move.
 fn cluster() -> Simulation {
     let mut cluster = Simulation::builder()
+        .version(Version::Redis70)
         .setting("cluster-node-timeout", "1000")
         .setting("appendonly", "yes")
         .setting("appendfsync", "always")

@@ -43,7 +43,8 @@ fn simulated(trial: &Value, [profile, fault, rate, timeout]: Case<'_>, seed: u64
     let mut entry = trial["faults"][fault].clone();
     entry["at"] = format!("{}s", trial["fault-at-s"]).into();
     let scenario = json!({
-        "name": fault, "cluster": { "settings": { "cluster-node-timeout": format!("{timeout}s") } },
+        "name": fault,
+        "cluster": { "version": "redis-7.0", "settings": { "cluster-node-timeout": format!("{timeout}s") } },
         "clients": [client], "timeline": [entry], "end": "until", "until": format!("{}s", trial["seconds"]),
     });
     let run = rcsim_runner::run(&parse(&scenario.to_string(), "trial.json"), &Options::seeded(seed));
@@ -102,6 +103,6 @@ fn lettuce_loses_every_request_for_a_silent_master_and_the_header_doubts_it() {
     assert!((300..450).contains(&(clients.failed + clients.unknown + clients.unanswered)), "{clients:?}");
     assert_eq!(
         scenario.models_in_words(false),
-        "redis-7.0, client profile lettuce (not compared with the library)"
+        "redis-8 (assumed), client profile lettuce (not compared with the library)"
     );
 }

@@ -79,5 +79,5 @@ fn a_nemesis_leaves_no_finding() {
 #[test]
 #[ignore = "slow"]
 fn scenarios_of_the_nemesis_everything_leave_no_finding() {
-    hold_all(12, rcsim::strategies::everything(rcsim_protocol::Version::default()));
+    hold_all(12, rcsim::strategies::everything(rcsim_protocol::Version::Redis70));
 }

@@ -35,7 +35,7 @@ fn counted_data_cannot_have_an_open_bus() {
 fn three_masters(settings: &[(&str, &str)]) -> BackgroundGateway {
     let mut scenario = default_cluster();
     scenario.cluster.replicas = 0;
-    scenario.cluster.version = version_of(&program());
+    scenario.cluster.set_version(version_of(&program()));
     scenario.cluster.settings =
         settings.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
     let gateway = Gateway::open(&scenario, 1, 0, Pace::times(1)).and_then(Gateway::with_bus);

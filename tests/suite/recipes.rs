@@ -34,7 +34,7 @@ fn keep_fail_flags(scenario: &mut Scenario) {
 #[test]
 #[ignore = "slow"]
 fn each_strategy_finds_a_cluster_that_never_recovers() {
-    let everything = strategies::everything(Version::default());
+    let everything = strategies::everything(Version::Redis70);
     for cases in [strategies::small().boxed(), strategies::nemesis().boxed(), everything.boxed()] {
         let report = first_failure(cases, 10, keep_fail_flags);
         assert!(report.contains("L5"), "{report}");

@@ -67,7 +67,7 @@ fn binary_releases_print_what_was_recorded() {
     for binary in crate::binaries::binaries() {
         let servers = Servers::all(&binary).expect("the binary can be simulated");
         for path in files(FOLDER, ".json") {
-            let scenario = load(&path, Version::default());
+            let scenario = load(&path, Version::Redis70);
             let run = binaries::run(&scenario, &Options::seeded(1), &servers).expect("the scenario runs");
             let used = &run.binaries.binaries[0];
             let release = format!("{} {}", used.product, used.release);

@@ -12,7 +12,8 @@ use std::error::Error;
 use rcsim::binaries::Servers;
 use rcsim::prelude::*;
 
-/// The version that stands for the new binary, whatever its real release is.
+/// The versions that stand for the two binaries, whatever their real releases are.
+const OLD: Version = Version::Redis70;
 const NEW: Version = Version::Valkey91;
 const TIME_LIMIT: Duration = Duration::from_secs(30);
 /// Longer than the time limits of all invariants, with the default node timeout.
@@ -36,7 +37,7 @@ fn main() -> Result<(), Box<dyn Error>> {
 pub(crate) fn builder() -> Builder {
     let writer =
         ClientSpec { rate: Rate { count: 20, per: Span::from_secs(1) }, ..ClientSpec::named("writer") };
-    Simulation::builder().client(writer)
+    Simulation::builder().version(OLD).client(writer)
 }
 
 pub(crate) fn keeps_its_data(mut cluster: Simulation) -> Result<(), Box<dyn Error>> {

@@ -32,9 +32,9 @@ impl Builder {
         self
     }
 
-    /// The server version of all nodes; by default Redis 7.0.15. [`Simulation::restart_as`] changes that of one node.
+    /// The server version of all nodes; by default Redis 8. [`Simulation::restart_as`] changes that of one node.
     pub fn version(mut self, version: Version) -> Builder {
-        self.scenario.cluster.version = version;
+        self.scenario.cluster.set_version(version);
         self
     }
 

@@ -113,7 +113,7 @@ fn compare_binary(arguments: &FidelityArguments, path: &Path) -> Result<Vec<Figu
     let version = rcsim_runner::closest_version(&*binary);
     let runner = &CaseRunner { arguments, servers: Servers::default().on_all_nodes(binary) };
     let mut lines = Vec::new();
-    if version == Version::default() {
+    if version == Version::Redis70 {
         for timeout in &arguments.timeouts {
             lines.extend(crashes(runner, *timeout)?);
         }

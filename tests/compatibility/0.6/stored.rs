@@ -41,7 +41,9 @@ fn a_saved_finding_keeps_its_standalone_server() {
     let scenario =
         rcsim_scenario::parse(&text, "finding.json", &rcsim_runner::vocabulary()).expect("it is valid");
     let new: Value = serde_json::from_str(&scenario.to_json()).expect("it is JSON");
-    assert_eq!(new, stored_json("finding.json"));
+    let mut old = stored_json("finding.json");
+    old["cluster"]["version"] = "redis-7.0".into();
+    assert_eq!(new, old);
     assert_eq!(new["cluster"]["settings"]["cluster-enabled"], "no");
 }
 

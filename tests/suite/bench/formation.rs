@@ -110,7 +110,7 @@ impl NodeBench {
             id: party.header.sender,
             address: party.address,
             master: party.header.master,
-            version: rcsim_protocol::Version::default(),
+            version: rcsim_protocol::Version::Redis70,
             shard: self.registry.id(party.header.master.unwrap_or(party.header.sender)),
             config_epoch: party.header.config_epoch,
             slots: if party.header.master.is_some() { SlotSet::empty() } else { party.header.slots.clone() },

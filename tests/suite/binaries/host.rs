@@ -176,7 +176,7 @@ fn binary_and_model_replicate_fail_over_and_migrate_keys_in_both_directions() {
         ], "until": "15s", "end": "until""#
     );
     for path in binaries() {
-        let version = assert_passes(&on_nodes(&["n1", "n2"], &path), Version::default(), "", &keys);
+        let version = assert_passes(&on_nodes(&["n1", "n2"], &path), Version::Redis70, "", &keys);
         // Now the model loads the snapshot of the binary, which an older version could not read.
         assert_passes(&on_nodes(&["n4"], &path), version, "", &keys);
     }

@@ -437,7 +437,7 @@ fn a_replica_keeps_the_keys_of_a_slot_that_was_taken_from_its_dead_master_by_han
 fn a_node_that_forgot_a_replica_misses_its_promotion_by_a_known_weakness() {
     assert_findings(
         &["L1 as HS-04", "L10 as HS-04", "L2 as HS-04"],
-        r#""cluster": { "settings": { "cluster-node-timeout": "2s" } }, "until": "40s", "timeline": [
+        r#""cluster": { "version": "redis-7.0", "settings": { "cluster-node-timeout": "2s" } }, "until": "40s", "timeline": [
         { "at": "1s", "command": { "node": "n4", "argv": ["CLUSTER", "FORGET", "id-of:n5"] } }, { "at": "1s", "crash": "n2" }]"#,
     );
 }

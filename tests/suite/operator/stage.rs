@@ -124,7 +124,11 @@ impl Stage {
         let network = r#""network": { "latency": "100us" }"#;
         let text =
             format!(r#"{{ "name": "transcript", "until": "2h", {network}, "cluster": {{ {cluster} }} }}"#);
-        let scenario = rcsim::parse(&text).expect("it is right");
+        let mut scenario = rcsim::parse(&text).expect("it is right");
+        if scenario.cluster.assumes_version() {
+            // Most transcripts were recorded with this release.
+            scenario.cluster.set_version(Version::Redis70);
+        }
         let mut cluster = Simulation::from_scenario(&scenario, seed);
         cluster.run_for(start);
         let actor = |(port, their_id, name): &CastMember| Actor {

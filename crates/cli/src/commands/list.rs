@@ -193,8 +193,7 @@ fn versions() -> Vec<ListEntry> {
         let is_default = *version == Version::default();
         let changes = Change::ALL.iter().filter(|info| version.has(info.change));
         let changes: String = changes.map(|info| format!("  {:<7} {}\n", info.rule, info.says)).collect();
-        let heading =
-            if is_default { "" } else { "\nChanges since the default version, with their rules:\n" };
+        let heading = if changes.is_empty() { "" } else { "\nChanges since Redis 7.0, with their rules:\n" };
         ListEntry {
             id: (*name).to_owned(),
             sentence: format!("models {release}{}", if is_default { " (default)" } else { "" }),

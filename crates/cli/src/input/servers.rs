@@ -95,7 +95,9 @@ impl OpenBinaries {
         seed: u64,
     ) -> Result<(Servers, Scenario), CommandError> {
         if !scenario.draws_everything() {
-            return Ok((self.servers_for(&scenario)?, scenario));
+            let servers = self.servers_for(&scenario)?;
+            let scenario = servers.with_their_version(&scenario).into_owned();
+            return Ok((servers, scenario));
         }
         // A sweep may name a node that this seed does not draw, and a seed may draw further nodes.
         let servers = self

@@ -337,6 +337,10 @@ pub(crate) fn diagnosed(
 struct FilesBeside(PathBuf);
 
 impl ScenarioFiles for FilesBeside {
+    fn is_saved(&self, scenario: &str) -> bool {
+        rcsim_explore::folder::is_scenario_of_sweep(Path::new(scenario))
+    }
+
     fn read(&self, path: &Path) -> Result<String, String> {
         let path = self.0.join(path);
         let text = text_of(&path)?;

@@ -149,7 +149,8 @@ fn without_clients_only_the_time_down_is_measured() {
 
 #[test]
 fn the_story_has_the_return_of_a_forgotten_node_but_not_every_suspicion() {
-    let scenario = r#"{ "name": "x", "until": "95s", "timeline": [{ "at": "1s", "power-off": "n6" },
+    let scenario = r#"{ "name": "x", "cluster": { "version": "redis-7.0" }, "until": "95s",
+        "timeline": [{ "at": "1s", "power-off": "n6" },
         { "at": "25s", "command": { "node": "n1", "argv": ["CLUSTER", "FORGET", "id-of:n6"] } }] }"#;
     let [short, long] = [&[][..], &["-v"]].map(|arguments| run_text(scenario, arguments));
     assert!(short.stdout.contains("adds the forgotten node n6 again"), "{}", short.stdout);

@@ -89,7 +89,7 @@ pub(crate) fn scratch(name: &str) -> PathBuf {
 /// The same, with what an earlier test run left there removed.
 pub(crate) fn free_path(name: &str) -> PathBuf {
     let path = scratch(name);
-    drop(std::fs::remove_dir_all(&path));
+    drop(std::fs::remove_dir_all(&path).or_else(|_| std::fs::remove_file(&path)));
     path
 }
 

@@ -10,6 +10,7 @@ use crate::binary::{CommandOutput, empty_folder, rcsim, rcsim_reading};
 pub(crate) const SCENARIO: &str = r#"{
   "name": "bulk",
   "cluster": {
+    "version": "redis-7.0",
     "settings": { "cluster-node-timeout": "5s", "save": "", "repl-diskless-sync-delay": "0" },
     "nodes": [{ "name": "n1", "slots": "0-99" }, { "name": "n2", "slots": "100-10922" }]
   },

@@ -11,7 +11,7 @@ use crate::one_screen::RANDOM_FAULTS;
 fn with_timeline(timeline: Value) -> Value {
     json!({
         "name": "x",
-        "cluster": { "settings": { "cluster-node-timeout": "1s", "save": "" } },
+        "cluster": { "version": "redis-7.0", "settings": { "cluster-node-timeout": "1s", "save": "" } },
         "clients": [{ "name": "app", "rate": "20/s", "workload": "counters" }],
         "timeline": timeline,
         "expect": [{ "lost-acknowledged-writes": 0 }],
@@ -438,7 +438,7 @@ fn an_outage_that_outlasts_its_failover_is_not_said_to_end_with_it() {
     let reshard = "--cluster reshard n1:6379 --cluster-from {id-of:n1} --cluster-to {id-of:n2} --cluster-slots 1 --cluster-yes";
     let scenario = json!({
         "name": "x",
-        "cluster": { "masters": 6, "replicas": 2, "settings": { "cluster-node-timeout": "5s", "appendonly": "yes" } },
+        "cluster": { "version": "redis-7.0", "masters": 6, "replicas": 2, "settings": { "cluster-node-timeout": "5s", "appendonly": "yes" } },
         "timeline": [
             { "at": "1s", "command": { "node": "n1", "argv": ["SET", "{06S}a", "1"] } },
             { "at": "5s", "cli": reshard },

@@ -119,7 +119,7 @@ fn an_invariant_holds_only_for_what_it_has_examined() {
     };
     assert_eq!(outcomes(json!([]), &[]), [None, None, None, Some(6), None]);
     let crash = json!([{ "at": "2s", "crash": "n1" }]);
-    let waiting = ["--set", WRITER, "--set", "clients.app.wait.replicas=1"];
+    let waiting = ["--set", WRITER, "--set", "clients.app.wait.replicas=1", "--set", "version=redis-7.0"];
     assert_eq!(outcomes(crash, &waiting), [Some(2), Some(10), Some(10), Some(6), Some(1)]);
 }
 
@@ -315,7 +315,7 @@ fn a_full_sync_near_its_limit_is_repeated_with_other_rates() {
     let settings = json!({ "client-output-buffer-limit": "replica 32mb 0 0", "save": "" });
     let sync = json!({
         "name": "x",
-        "cluster": { "settings": settings },
+        "cluster": { "version": "redis-7.0", "settings": settings },
         "data": { "bytes": "400MB", "keys": 400_000, "writes": "4500kB/s" },
         "timeline": [{ "at": "5s", "crash": "n4", "for": "1s" }],
         "expect": [{ "never": "replica-dropped", "reason": "output-limit" }],

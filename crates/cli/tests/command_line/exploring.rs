@@ -23,7 +23,7 @@ const SOMETIMES: &str = r#"{
 /// With a single master, a dead replica remains PFAIL forever: FD-02.
 const WEAKNESS: &str = r#"{
   "name": "a weakness",
-  "cluster": { "masters": 1, "replicas": 1, "settings": { "cluster-node-timeout": "1s" } },
+  "cluster": { "version": "redis-7.0", "masters": 1, "replicas": 1, "settings": { "cluster-node-timeout": "1s" } },
   "timeline": [{ "at": "2s", "crash": "n2" }],
   "until": "30s"
 }"#;

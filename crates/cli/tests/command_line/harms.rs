@@ -259,3 +259,33 @@ fn a_sweep_passes_with_the_line_that_it_prints_and_a_comparison_agrees_with_it()
     fs::write(folder.join("my.json"), mine.to_string()).unwrap();
     bash(&folder, "rcsim explore my.json --seeds 4", 0);
 }
+
+#[test]
+fn an_upgrade_from_an_assumed_version_is_inconclusive() {
+    let timeline =
+        json!([{ "at": "1s", "stop": "n4" }, { "at": "3s", "restart": "n4", "version": "redis-8" }]);
+    let text = scenario(json!({ "timeline": timeline })).to_string();
+    let assumed = rcsim_reading(&text, &["run", "-"]);
+    assert_eq!(assumed.code, 5, "{}", assumed.stdout);
+    assert!(assumed.stdout.lines().next().is_some_and(|line| line.contains("redis-8 (assumed)")));
+    assert!(assumed.stdout.contains("only assumed"), "{}", assumed.stdout);
+    assert_eq!(rcsim_reading(&text, &["run", "-", "--set", "version=redis-7.4"]).code, 0);
+}
+
+#[test]
+fn the_slots_of_a_stranger_count_only_after_it_has_met_the_cluster() {
+    let lost_writes = |further: &[Value]| {
+        let claim =
+            [command("e1", "CLUSTER SET-CONFIG-EPOCH 9"), command("e1", "CLUSTER ADDSLOTSRANGE 0 16383")];
+        let keys = json!({
+            "cluster": { "extra": 1, "settings": { "cluster-node-timeout": "1s" } },
+            "timeline": ([&claim[..], further].concat()),
+            "expect": [{ "lost-acknowledged-writes": 0 }],
+        });
+        rcsim_reading(&scenario(keys).to_string(), &["run", "-"])
+    };
+    let apart = lost_writes(&[]);
+    assert_eq!(apart.code, 0, "{}", apart.stdout);
+    let met = lost_writes(&[json!({ "at": "8s", "cli": "-h n1 CLUSTER MEET 10.0.0.7 6379" })]);
+    assert!(met.code == 1 && met.stdout.contains("acknowledged writes were lost"), "{}", met.stdout);
+}

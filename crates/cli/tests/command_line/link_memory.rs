@@ -59,7 +59,7 @@ fn the_limit_closes_the_link_before_the_memory_is_full_lk_9() {
 #[ignore = "slow"]
 fn later_versions_keep_one_copy_for_all_stuck_peers_dv_134() {
     let scenario = publishing(json!({ "pause": ["n2", "n3"] }), json!({ "error": "OOM" }));
-    assert_eq!(peak_megabytes(&answer(&scenario, &[])), 35);
+    assert_eq!(peak_megabytes(&answer(&scenario, &["cluster.version=redis-7.0"])), 35);
     assert_eq!(peak_megabytes(&answer(&scenario, &["cluster.version=redis-7.4"])), 17);
 }
 

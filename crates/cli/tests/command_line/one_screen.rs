@@ -10,7 +10,7 @@ const SCREEN_WIDTH: usize = 100;
 /// The README's example.
 pub(crate) const RANDOM_FAULTS: &str = r#"{
   "name": "random faults",
-  "cluster": { "settings": { "cluster-node-timeout": "2s" } },
+  "cluster": { "version": "redis-7.0", "settings": { "cluster-node-timeout": "2s" } },
   "clients": [{ "name": "app", "rate": "20/s" }],
   "nemesis": { "from": "5s", "to": "40s", "length": ["500ms", "12s"], "faults": { "crash": 1, "pause": 1, "partition": 1 } },
   "expect": [{ "lost-acknowledged-writes": 0 }],
@@ -260,8 +260,8 @@ fn a_lost_election_leaves_its_epoch_and_a_dead_node_has_none() {
 
 #[test]
 fn the_traffic_on_the_bus_is_that_of_its_messages() {
-    let scenario =
-        r#"{ "name": "x", "cluster": { "masters": 2, "replicas": 0 }, "end": "until", "until": "20s" }"#;
+    let scenario = r#"{ "name": "x", "cluster": { "version": "redis-7.0", "masters": 2, "replicas": 0 },
+        "end": "until", "until": "20s" }"#;
     let messages =
         binary::object(&run_text(scenario, &["--format", "json"]))["messages"].as_u64().expect("a count");
     // Two nodes have no third one to gossip about, so each message is a bare header of 2,256 bytes.

@@ -8,7 +8,7 @@ use crate::binary::{empty_folder, rcsim, rcsim_reading};
 /// that.
 const WEAKNESS: &str = r#"{
   "name": "a weakness",
-  "cluster": { "masters": 1, "replicas": 1, "settings": { "cluster-node-timeout": "1s", "appendonly": "yes" } },
+  "cluster": { "version": "redis-7.0", "masters": 1, "replicas": 1, "settings": { "cluster-node-timeout": "1s", "appendonly": "yes" } },
   "clients": [{ "name": "c1", "rate": "20/s" }],
   "timeline": [
     { "at": "2345ms", "pause": "n1", "for": "10ms" },

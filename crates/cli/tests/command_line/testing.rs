@@ -331,8 +331,8 @@ fn the_cluster_is_a_current_one_unless_an_earlier_release_wrote_the_accepted_fin
     let stored = include_str!("../../../../tests/compatibility/0.5/search/accepted.txt");
     std::fs::write(folder.join("old.txt"), stored).unwrap();
     for (options, code, version, timeout) in [
-        ("--write-expected new.txt", 1, "redis-8", "15s"),
-        ("--expect new.txt", 0, "redis-8", "15s"),
+        ("--write-expected new.txt", 1, "redis-8 (assumed)", "15s"),
+        ("--expect new.txt", 0, "redis-8 (assumed)", "15s"),
         ("--expect old.txt", 0, "redis-7.0", "2s"),
         ("--set cluster.version=valkey-9.1 --set cluster-node-timeout=5s", 1, "valkey-9.1", "5s"),
     ] {

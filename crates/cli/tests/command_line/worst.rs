@@ -105,7 +105,11 @@ fn a_stale_replica_has_the_reason_for_its_missing_link() {
 fn split_votes_explain_a_long_outage() {
     let mut split = scenario(json!({}), json!([{ "at": "1s", "crash": "minority" }]));
     (split["cluster"]["masters"], split["network"]) = (json!(11), json!({ "latency": "40ms" }));
-    assert_begins_with(&split, &[], &["are killed", "has already voted in epoch", "took over"]);
+    assert_begins_with(
+        &split,
+        &["--set", "version=redis-7.0"],
+        &["are killed", "has already voted in epoch", "took over"],
+    );
 }
 
 #[test]

@@ -32,7 +32,7 @@ fn rp_33_a_client_that_wants_only_a_snapshot_gets_it_and_is_closed() {
             let mut bytes = Vec::new();
             rest.read_to_end(&mut bytes).expect("the node closes the connection");
             let mark = line.strip_prefix("$EOF:").expect("the transfer is diskless");
-            assert!(bytes.starts_with(b"REDIS0010") && bytes.ends_with(mark.as_bytes()));
+            assert!(bytes.starts_with(b"REDIS0013") && bytes.ends_with(mark.as_bytes()));
             assert!(contains(&bytes, "name=shelf"));
             assert_eq!((contains(&bytes, "{b}large"), bytes.len() > 12_000_000), (has_keys, has_keys));
         }
@@ -47,7 +47,7 @@ fn rp_33_a_plain_sync_gets_a_file_and_then_the_stream_without_acknowledging_it()
         let (line, mut rest) = sync(ports[0], &[]);
         let mut file = vec![0; line[1..].parse().expect("the length of the file")];
         rest.read_exact(&mut file).expect("the file comes");
-        assert!(file.starts_with(b"REDIS0010"));
+        assert!(file.starts_with(b"REDIS0013"));
         n1.ask("RCSIM ADVANCE 70s");
         n1.ask("SET {b}later 1");
         assert!(rest.by_ref().lines().any(|line| line.expect("the stream flows") == "{b}later"));

@@ -100,8 +100,7 @@ pub fn hold_with(
     Ok(run)
 }
 
-/// A generated case is one among many, so it may lack what an expectation needs. A test fails at its end if all its cases do,
-/// provided that one strategy has generated at least two of them.
+/// A generated case is one among many, so it may lack what an expectation needs. A test fails at its end if all its cases do.
 fn has_held(scenario: &Scenario, run: &Summary) -> bool {
     let is_among_many = scenario.generated || has_attempt();
     run.verdict == Verdict::Passed || is_among_many && lacks_only_a_subject(run)
@@ -210,7 +209,7 @@ pub fn everything(version: Version) -> impl Strategy<Value = Case> {
     let numbers = proptest::collection::vec(any::<u16>(), CHOICES);
     repeatable((numbers, any::<u64>().no_shrink()).prop_map(move |(numbers, seed)| {
         let mut template = Scenario { seed: Some(seed), ..Scenario::named("a generated case") };
-        template.cluster.version = version;
+        template.cluster.set_version(version);
         Case {
             scenario: rcsim_runner::draw_everything(&template, &mut ShrinkingChoices(numbers.iter())),
             seed,

@@ -104,6 +104,7 @@ fn follow_fixed_parts(saved: &mut Scenario, samples: &[Scenario]) {
     }
     follow!(cluster, cluster.replicas, cluster.settings, cluster.version, cluster.without, cluster.zones);
     follow!(
+        cluster.assumed_version,
         clients,
         network,
         disk,

@@ -366,7 +366,7 @@ fn healthy_view(place: u32, masters: u32, replicas: u32) -> FakeNode {
         settings: Settings { cluster_node_timeout: 5000, ..Settings::default() },
         current_epoch: Epoch(u64::from(masters)),
         last_vote_epoch: Epoch::ZERO,
-        version: Version::default(),
+        version: Version::Redis70,
         series: None,
         is_binary: false,
         has_expired_keys: false,

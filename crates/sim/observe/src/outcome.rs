@@ -132,6 +132,8 @@ pub enum Doubt {
         /// How long its slots were down, in ns.
         down_ns: u64,
     },
+    /// The entry with this id changes the version of a node, and nobody has said which version the cluster begins with.
+    UnknownOldVersion(String),
     /// No cluster was formed, or a program that had to form one is stuck.
     NoCluster,
     /// The faults have missed the user's programs.

@@ -99,7 +99,7 @@ mod tests {
         (finding.id, finding.places) = ("S21".to_owned(), vec![Place(1)]);
         finding.attribution = None;
         finding.facts.crash = Some(crash.signature.clone());
-        let mut binary = UsedBinary::new("./server", "Valkey", "9.9.9", &"ab".repeat(32), Version::default());
+        let mut binary = UsedBinary::new("./server", "Valkey", "9.9.9", &"ab".repeat(32), Version::Redis70);
         binary.places = vec![Place(0), Place(1)];
         let mut report = BinaryReport::default();
         report.binaries.push(binary);

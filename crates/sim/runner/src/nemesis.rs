@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 
 use rcsim_engine::{Stream, Streams};
 use rcsim_observe::FaultLedger;
+use rcsim_protocol::Series;
 use rcsim_protocol::settings::Release;
-use rcsim_protocol::{Series, Version};
 use rcsim_scenario::{
     Action, ActionKind, Entry, FailoverOption, FaultTimes, FaultUnit, Nemesis, NemesisFault, NodeOverride,
     Origin, RequestFilter, Scenario, Span, StandaloneRole, Target, When, restart_after,
@@ -28,24 +28,22 @@ pub const IDLE_ID: &str = "nemesis";
 const SHORTEST_FAULT_NS: u64 = 1_000_000;
 
 /// The [`plan`] of a seed for these servers. If all nodes run one release, the nemesis `everything` draws for the closest
-/// version, unless the scenario names another than the default, and adds commands from the table of the binary.
+/// version, unless the scenario names one, and adds commands from the table of the binary.
 ///
 /// A plan is its own plan, so runs that are to be compared share one by calling this first, with the servers of one side.
 ///
 /// # Errors
 /// The binary cannot be simulated, or does not list its commands.
 pub fn plan_for(scenario: &Scenario, seed: u64, servers: &Servers) -> Result<Scenario, ServerError> {
-    let Some(binary) = servers.common_binary() else {
-        return Ok(plan(scenario, seed));
+    let binary = match servers.common_binary() {
+        Some(binary) if scenario.draws_everything() => binary,
+        _ => return Ok(plan(&servers.with_their_version(scenario), seed)),
     };
-    if !scenario.draws_everything() {
-        return Ok(plan(scenario, seed));
-    }
     let table = CommandTable::of(binary)?;
     let mut template = scenario.clone();
     let Identity { product, release, .. } = binary.identity();
-    if scenario.cluster.version == Version::default() && !servers.has_binary_for_a_version() {
-        template.cluster.version = Series::of_server(product, release).version_with_its_commands();
+    if scenario.cluster.assumes_version() && !servers.has_binary_for_a_version() {
+        template.cluster.set_version(Series::of_server(product, release).version_with_its_commands());
     }
     let [mut choices, mut own] = ["everything", "commands"].map(|name| Streams::new(seed).stream(name, &[]));
     let release = Release::closest_to_server(product, release);

@@ -88,8 +88,8 @@ pub fn parse(text: &str, name: &str, vocabulary: &Vocabulary<'_>) -> Result<Scen
     parse_with(text, name, vocabulary, &[])
 }
 
-/// Reads a scenario that rcsim is known to have saved, such as the one in the folder of a sweep. Its clients stay those
-/// of the release that saved it.
+/// Reads a scenario that rcsim is known to have saved, such as the one in the folder of a sweep. Its clients and its
+/// version stay those of the release that saved it.
 ///
 /// # Errors
 /// As [`parse`].
@@ -131,7 +131,9 @@ pub fn check_with_files(
     overrides: &[(&str, &str)],
     files: Option<&dyn ScenarioFiles>,
 ) -> (Option<Scenario>, Diagnostics) {
-    read_text(text, name, vocabulary, overrides, files, &migrations::seems_saved)
+    let is_saved =
+        |root: &TreeNode| migrations::seems_saved(root) || files.is_some_and(|it| it.is_saved(name));
+    read_text(text, name, vocabulary, overrides, files, &is_saved)
 }
 
 fn read_text(
@@ -148,8 +150,12 @@ fn read_text(
     sources.extend(overrides.iter().map(overrides::source_of));
     let mut diagnostics = Diagnostics::new(sources);
     let scenario = source::read(text, 0, 0, &mut diagnostics).and_then(|mut root| {
-        if is_saved(&root) {
+        let is_saved = is_saved(&root);
+        if is_saved {
             migrations::keep_old_clients(&mut root);
+        }
+        if is_saved || root.get(checksum::NAME).is_some() {
+            migrations::keep_old_version(&mut root);
         }
         for (index, option) in overrides.iter().enumerate() {
             overrides::apply(&mut root, index, option, &mut diagnostics);

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use rcsim_protocol::Gather;
+use rcsim_protocol::{Gather, Version};
 
 use crate::model::{
     Action, ActionKind, Argument, Entry, Origin, Pacing, PartOf, ROLLOUT, Scenario, Session, StepKind,
     Target, When,
 };
-use crate::source::{TreeData, TreeNode};
+use crate::source::{Field, TreeData, TreeNode};
 
 /// Before a name, as the first word of a `command`: the entry writes to the session of that name.
 const SESSION: &str = "session:";
@@ -142,5 +142,18 @@ pub(crate) fn keep_old_clients(root: &mut TreeNode) {
     let TreeData::List(clients) = &mut clients.value.data else { return };
     for client in clients.iter_mut().filter(|client| client.get("pacing").is_none()) {
         *client = client.with("pacing", Pacing::Paced.word());
+    }
+}
+
+/// Gives a saved scenario the version that was the default before 0.8. Later releases always save that key.
+pub(crate) fn keep_old_version(root: &mut TreeNode) {
+    let place = root.place;
+    let TreeData::Object(fields) = &mut root.data else { return };
+    if fields.iter().all(|field| field.key != "cluster") {
+        let value = TreeNode { data: TreeData::Object(Vec::new()), place, pointer: "/cluster".to_owned() };
+        fields.push(Field { key: "cluster".to_owned(), key_place: place, value });
+    }
+    for cluster in fields.iter_mut().filter(|it| it.key == "cluster" && it.value.get("version").is_none()) {
+        cluster.value = cluster.value.with("version", Version::BASELINE.name());
     }
 }

@@ -88,6 +88,7 @@ pub use target::{SlotRef, Target};
 pub use timeline::{Awaited, Predecessor, When};
 pub use variable::Variable;
 
+pub(crate) use cluster::ASSUMED_VERSION;
 pub(crate) use expectation::EXPECT;
 pub(crate) use timeline::{EntryKeys, TIMELINE};
 
@@ -199,7 +200,7 @@ object! {
 impl Scenario {
     /// A scenario with every default: three masters with one replica each, no clients, no faults, one minute.
     pub fn named(name: &str) -> Scenario {
-        Scenario { name: name.to_owned(), ..completed(r#"{ "name": "" }"#) }
+        Scenario { name: name.to_owned(), cluster: Cluster::default(), ..completed(r#"{ "name": "" }"#) }
     }
 
     /// Whether its nemesis has `"faults": "everything"`, which is read as an empty list. Each seed then draws a whole
@@ -209,7 +210,7 @@ impl Scenario {
     }
 
     /// This scenario as JSON text; [`parse`](crate::parse) reads it back to an equal value. Default values are left out,
-    /// except in clients. Ids are always written, so that they do not change when an entry is removed.
+    /// except for the version and in clients. Ids are always written, so that they do not change when an entry is removed.
     pub fn to_json(&self) -> String {
         let mut keys = self.write_keys();
         if let Some((_, Json::Object(nemesis))) = keys.iter_mut().find(|(key, _)| key == "nemesis")
@@ -225,6 +226,7 @@ impl Scenario {
         if let Some((_, clients)) = keys.iter_mut().find(|(key, _)| key == "clients") {
             *clients = Json::List(self.clients.iter().map(ClientSpec::write_in_full).collect());
         }
+        self.write_version(&mut keys);
         self.write_fork_time(&mut keys);
         self.write_stated_defaults(&mut keys);
         Json::Object(keys).print()

@@ -37,9 +37,22 @@ pub(crate) fn source_of((path, value): &(&str, &str)) -> SourceText {
     SourceText { name: "--set".to_owned(), text: format!("{path}={value}") }
 }
 
+/// A version that an option names is not assumed, even if it is the one that a saved scenario has assumed.
+fn drop_assumed_version(root: &mut TreeNode) {
+    if let TreeData::Object(fields) = &mut root.data
+        && let Some(cluster) = fields.iter_mut().find(|field| field.key == "cluster")
+        && let TreeData::Object(keys) = &mut cluster.value.data
+    {
+        keys.retain(|field| field.key != crate::model::ASSUMED_VERSION);
+    }
+}
+
 /// Puts the value of option number `index` into the tree.
 pub(crate) fn apply(root: &mut TreeNode, index: usize, option: &(&str, &str), diagnostics: &mut Diagnostics) {
     let (path, value) = option;
+    if *path == "cluster.version" {
+        drop_assumed_version(root);
+    }
     let source = index + 1;
     let offset = path.len() + 1;
     let place = TextRange { source, start: offset, end: offset + value.len() };

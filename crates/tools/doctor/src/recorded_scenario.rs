@@ -76,6 +76,7 @@ pub(crate) fn scenario(state: &ClusterState, case: &Case) -> Scenario {
     let cluster = &mut scenario.cluster;
     cluster.masters = u16::try_from(state.nodes.len()).unwrap_or(u16::MAX).max(1);
     (cluster.replicas, cluster.formed, cluster.version) = (0, false, case.version);
+    cluster.assumed_version = state.version().is_none().then_some(case.version);
     if state.nodes.iter().zip(1..).any(|(node, number)| node.name != format!("n{number}")) {
         cluster.names = state.nodes.iter().map(|node| node.name.clone()).collect();
     }

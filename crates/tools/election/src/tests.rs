@@ -96,7 +96,7 @@ fn merging_silent_steps_loses_no_combination_of_node_states_and_no_violation() {
 #[test]
 #[ignore = "long"]
 fn merging_silent_steps_loses_nothing_in_two_elections_without_a_safeguard() {
-    compare_silent_steps(&setup(Version::default(), &[Rule::VotesStartAtZero], [2, 2, 0, 0]));
+    compare_silent_steps(&setup(Version::Redis70, &[Rule::VotesStartAtZero], [2, 2, 0, 0]));
 }
 
 #[test]
@@ -105,7 +105,7 @@ fn renaming_voters_loses_no_class_of_states_and_no_violation() {
     for version in Version::EXTREMES {
         compare_symmetry(&setup(version, &[], [3, 1, 1, 0]), true);
     }
-    compare_symmetry(&setup(Version::default(), &[], [3, 1, 0, 0]), false);
+    compare_symmetry(&setup(Version::Redis70, &[], [3, 1, 0, 0]), false);
 }
 
 /// The search continues from the first node that had a key. Here each node keeps its own past, with all the fields that

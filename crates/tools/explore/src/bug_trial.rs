@@ -168,7 +168,8 @@ pub(crate) mod tests {
 
     /// One master: its dead replica stays PFAIL in 7.0.
     const SCENARIO: &str = r#"{
-      "name": "one master", "cluster": { "masters": 1, "replicas": 1, "settings": { "cluster-node-timeout": "1s" } },
+      "name": "one master",
+      "cluster": { "version": "redis-7.0", "masters": 1, "replicas": 1, "settings": { "cluster-node-timeout": "1s" } },
       "timeline": [{ "at": "2s", "crash": "n2" }], "until": "12s"
     }"#;
 

@@ -591,3 +591,8 @@ pub(crate) fn write(path: &Path, text: &str) -> Result<(), FolderError> {
     let written = fs::write(&new, format!("{text}{end}")).and_then(|()| fs::rename(&new, path));
     written.map_err(|error| io("write", path, &error))
 }
+
+/// Whether this file is the scenario that a sweep has saved in its folder.
+pub fn is_scenario_of_sweep(path: &Path) -> bool {
+    path.ends_with(SCENARIO) && path.with_file_name(SWEEP).is_file()
+}

@@ -63,7 +63,7 @@ fn a_missing_safeguard_is_a_violation_that_complete_nodes_show() {
     for (rule, id) in
         [(Rule::OneVotePerEpoch, "S1"), (Rule::VoteIsRemembered, "S2"), (Rule::MasterHasFailed, "S6")]
     {
-        let mut check = small(Version::default(), &[rule]);
+        let mut check = small(Version::Redis70, &[rule]);
         check.setup.queued_output = false;
         let checked = run(&check);
         let report = checked.human(&|_| None, &Plain);
@@ -75,7 +75,7 @@ fn a_missing_safeguard_is_a_violation_that_complete_nodes_show() {
 
 #[test]
 fn a_search_that_stops_at_its_limit_says_that_nothing_holds() {
-    let mut check = ModelCheck { max_states: 1, ..small(Version::default(), &[]) };
+    let mut check = ModelCheck { max_states: 1, ..small(Version::Redis70, &[]) };
     (check.setup.voters, check.setup.queued_output) = (4, false);
     let checked = run(&check);
     assert_eq!(checked.verdict(), Verdict::Unknown);

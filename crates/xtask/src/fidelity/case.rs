@@ -64,7 +64,7 @@ impl FaultCase {
     pub(crate) fn new(fault: MeasuredFault, node_timeout_ms: u64) -> FaultCase {
         FaultCase {
             fault,
-            version: Version::default(),
+            version: Version::Redis70,
             node_timeout_ms,
             hz: 10,
             start_together: false,
@@ -135,7 +135,7 @@ impl FaultCase {
                 reply: None,
             },
         };
-        scenario.cluster.version = self.version;
+        scenario.cluster.set_version(self.version);
         if let Some(mean) = self.one_way {
             scenario.network.latency = Distribution::Exponential { mean, min: Span::from_micros(100) };
         }

@@ -27,6 +27,7 @@ pub(super) fn compare() -> Result<FigureComparison, String> {
 
 fn writes_per_second(clients: u32, fsync: Span, seed: u64) -> f64 {
     let mut scenario = Scenario::named("group commit");
+    scenario.cluster.set_version(rcsim_protocol::Version::Redis70);
     scenario.cluster.masters = 1;
     scenario.cluster.replicas = 0;
     let settings = [("appendonly", "yes"), ("appendfsync", "always")];

@@ -29,6 +29,7 @@ impl Size {
     /// Messages that a node sends per second, on average.
     pub(crate) fn messages_per_second(self, node_timeout_ms: u64, seed: u64) -> f64 {
         let mut scenario = Scenario::named("traffic");
+        scenario.cluster.set_version(rcsim_protocol::Version::Redis70);
         scenario.cluster.masters = self.masters;
         scenario.cluster.replicas = self.nodes / self.masters - 1;
         scenario.cluster.settings = vec![("cluster-node-timeout".to_owned(), node_timeout_ms.to_string())];

@@ -80,7 +80,8 @@ impl Patient {
             "appendonly": if staged == Some(Staged::ConfigSet) { "no" } else { pick(random, &["no", "yes"]) },
             "repl-diskless-sync-delay": "0",
         });
-        let mut shape = json!({ "masters": masters, "replicas": replicas, "settings": settings });
+        let mut shape =
+            json!({ "version": "redis-7.0", "masters": masters, "replicas": replicas, "settings": settings });
         let start = |shape: &Value| {
             let scenario =
                 parse_scenario(&json!({ "name": "a cluster to break", "cluster": shape, "until": "1h" }));

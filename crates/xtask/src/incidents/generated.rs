@@ -94,6 +94,7 @@ impl GeneratedIncident {
         let mut scenario = json!({
             "name": format!("generated night, seed {seed}"),
             "cluster": {
+                "version": "redis-7.0",
                 "masters": masters,
                 "replicas": replicas,
                 "settings": {

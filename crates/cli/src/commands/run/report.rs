@@ -145,10 +145,10 @@ fn conditions_of_recorded_cluster(scenario: &Scenario) -> Vec<String> {
     if cluster.nodes.iter().all(|node| node.nodes_conf.is_empty()) {
         return Vec::new();
     }
-    let usual = Scenario::named("");
-    let timeout = FaultTimes::of(&usual);
+    let timeout = FaultTimes::of(&Scenario::named(""));
     let conditions = [
-        (cluster.version == usual.cluster.version)
+        cluster
+            .assumes_version()
             .then(|| format!("the cluster runs {}; if not, add --set version=…", cluster.version.name())),
         (FaultTimes::of(scenario) == timeout).then(|| {
             let time = Span::from_millis(timeout.timeout_ms);

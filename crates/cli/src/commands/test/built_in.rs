@@ -1,6 +1,6 @@
 //! The servers of a search that has no file.
 
-use rcsim_protocol::{ServerFamily, Version};
+use rcsim_protocol::Version;
 use serde_json::json;
 
 use super::standalone;
@@ -22,9 +22,8 @@ pub(super) fn source(arguments: &TestArguments, is_like_earlier_release: bool) -
         }
         None => json!({}),
     };
-    // A binary of an older release could not load the snapshots of a current model beside it.
-    if !is_like_earlier_release && arguments.servers.choices.is_empty() {
-        cluster["version"] = Version::newest(ServerFamily::Redis).to_string().into();
+    if is_like_earlier_release {
+        cluster["version"] = Version::BASELINE.name().into();
     }
     Some(ScenarioSource {
         name: "built in".to_owned(),

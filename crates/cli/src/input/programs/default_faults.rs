@@ -22,7 +22,6 @@ const FAULT_MS: [u64; 2] = [3_000, 9_000];
 const REST_MS: u64 = 18_000;
 const LATEST_FIRST_FAULT_MS: u64 = 8_000;
 const REQUEST_FAULTS: &str = "request-faults";
-const NODE_TIMEOUT: &str = "cluster-node-timeout";
 
 /// Keys of a scenario, with their values.
 type Keys = Vec<(String, String)>;
@@ -31,7 +30,7 @@ pub(super) fn without_file(
     options: RunOptions<'_>,
     terminal: &Terminal,
 ) -> Result<ScenarioSource, CommandError> {
-    let text = json!({ "name": "no faults", "cluster": { "settings": { NODE_TIMEOUT: "2s" } } }).to_string();
+    let text = json!({ "name": "no faults" }).to_string();
     let mut source = ScenarioSource {
         name: "built in".to_owned(),
         text,

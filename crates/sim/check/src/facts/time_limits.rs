@@ -134,7 +134,7 @@ mod tests {
     #[test]
     fn bounds_of_six_nodes_with_five_seconds() {
         let mut timing = TimeLimits { nodes: 6, ..TimeLimits::new(0) };
-        timing.admit(&Settings { cluster_node_timeout: 5000, ..Settings::default() }, Version::default(), 0);
+        timing.admit(&Settings { cluster_node_timeout: 5000, ..Settings::default() }, Version::Redis70, 0);
         let ms = |ns: u64| ns / MS_NS;
         assert_eq!(ms(timing.heartbeats()), 2500 + 100 + 10_000);
         assert_eq!(ms(timing.suspicion()), 7800);

@@ -28,7 +28,7 @@ impl CheckBench {
 
     /// A healthy cluster with a node timeout of 5 s.
     pub(crate) fn new(masters: u32, replicas: u32) -> CheckBench {
-        CheckBench::of_version(masters, replicas, Version::default())
+        CheckBench::of_version(masters, replicas, Version::Redis70)
     }
 
     /// A healthy cluster of servers of this version, with a node timeout of 5 s.

@@ -129,7 +129,7 @@ impl Tool {
 
     /// The tool of Redis 5 and 6, as far as it creates a cluster differently.
     pub(crate) fn before_7_0() -> Tool {
-        Tool { completes_meet: false, ..Tool::of(Version::default()) }
+        Tool { completes_meet: false, ..Tool::of(Version::BASELINE) }
     }
 
     /// The name that an option has in Redis.

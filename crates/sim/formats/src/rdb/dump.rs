@@ -98,10 +98,10 @@ mod tests {
     fn a_short_payload_cannot_fill_the_memory() {
         let list: ListValue = std::iter::repeat_n(Bytes::from(&b"1"[..]), 1000).collect();
         for value in [Value::String(vec![0; 100_000].into()), list.into()] {
-            let payload = dump(&value, true, Version::default());
+            let payload = dump(&value, true, Version::Redis70);
             assert!(payload.len() < 2000);
-            assert_eq!(restore_within(&payload, Version::default(), 90_000), Err(RestoreError::TooLarge));
-            assert_eq!(restore_within(&payload, Version::default(), 110_000), Ok(value));
+            assert_eq!(restore_within(&payload, Version::Redis70, 90_000), Err(RestoreError::TooLarge));
+            assert_eq!(restore_within(&payload, Version::Redis70, 110_000), Ok(value));
         }
     }
 }

@@ -151,7 +151,7 @@ fn read_group(reader: &mut RdbReader<'_>, kind: u8, stream: &mut StreamValue) ->
     let name = reader.string()?;
     let last_id = read_id(reader)?;
     let entries_read = match kind {
-        opcode::STREAM => stream.entries_added_up_to(last_id, Version::default()),
+        opcode::STREAM => stream.entries_added_up_to(last_id, Version::BASELINE),
         _ => Some(reader.length()?).filter(|read| *read != UNKNOWN),
     };
     if !stream.create_group(&name, last_id, entries_read) {

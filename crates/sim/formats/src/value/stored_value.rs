@@ -16,7 +16,7 @@ impl From<&Value> for StoredValue {
                 fields.iter().map(|(field, value)| (field.to_vec(), value.to_vec())).collect(),
             ),
             Value::SortedSet(members) => {
-                let text = |score| float_text(score, Version::default()).into_bytes();
+                let text = |score| float_text(score, Version::BASELINE).into_bytes();
                 StoredValue::SortedSet(
                     members.iter().map(|(member, score)| (member.to_vec(), text(score))).collect(),
                 )
@@ -58,7 +58,7 @@ mod tests {
         stream.create_group(b"g", EntryId::MIN, None);
         stream.create_consumer(b"g", b"c", 0);
         for id in &ids[..2] {
-            stream.advance_group(b"g", *id, rcsim_protocol::Version::default());
+            stream.advance_group(b"g", *id, rcsim_protocol::Version::Redis70);
             stream.deliver(b"g", *id, PendingEntry::new(bytes("c"), 0, 1));
         }
         stream.acknowledge(b"g", ids[0]);

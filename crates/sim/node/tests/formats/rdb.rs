@@ -203,7 +203,8 @@ proptest! {
     fn a_file_that_was_cut_or_changed_is_refused(
         records in any_records(), place in any::<prop::sample::Index>(), change in 1_u8..,
     ) {
-        let mut file = save(&Aux::default(), &Functions::default(), refs(&records), true);
+        let aux = Aux { made_by: Version::Redis70, ..Aux::default() };
+        let mut file = save(&aux, &Functions::default(), refs(&records), true);
         let place = place.index(file.len());
         let error = load(&file[..place], None, Version::Redis70).expect_err("it was cut");
         prop_assert_eq!(&error.fault, &RdbFault::Truncated);

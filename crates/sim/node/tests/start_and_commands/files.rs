@@ -91,7 +91,8 @@ fn ao_15_base_and_increments_are_loaded_in_order() {
 
 #[test]
 fn ao_1_a_base_may_be_a_snapshot_and_a_log_may_go_on_behind_it() {
-    let snapshot = rcsim_formats::rdb::save(&Default::default(), &Default::default(), [], true);
+    let aux = rcsim_formats::rdb::Aux { made_by: rcsim_protocol::Version::Redis70, ..Default::default() };
+    let snapshot = rcsim_formats::rdb::save(&aux, &Default::default(), [], true);
     let base = [&snapshot[..], &log(&["SET a 1"])].concat();
     let files = [("b", base.clone()), ("i1", log(&["SET b 1"])), ("i2", Vec::new())];
     let node = start(settings(&[]), disk(TWO_INCREMENTS, &files));

@@ -22,7 +22,7 @@ pub(super) fn snapshot_with(keyspace: Keyspace) -> Snapshot {
     Snapshot {
         database: DatabaseId::FIRST,
         imports: Vec::new(),
-        made_by: Default::default(),
+        made_by: rcsim_protocol::Version::Redis70,
         written_as: Default::default(),
         id: ReplicationId([3; 5]),
         offset: Offset(1000),

@@ -121,7 +121,7 @@ impl Bench {
 
     /// A process that starts with these files and still loads them.
     pub(crate) fn boot_loading(settings: Settings, config: &str, files: Files) -> Bench {
-        Bench::restart_as(Version::default(), settings, Some(config), files).expect("a good file")
+        Bench::restart_as(Version::Redis70, settings, Some(config), files).expect("a good file")
     }
 
     /// If the node loads its data, that is done; keeps the effects of its start.

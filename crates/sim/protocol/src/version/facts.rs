@@ -13,13 +13,13 @@ use crate::flags::NodeFlags;
 #[repr(u8)]
 pub enum Version {
     /// Redis 7.0.15.
-    #[default]
     Redis70,
     /// Redis 7.2.11.
     Redis72,
     /// Redis 7.4.7.
     Redis74,
-    /// Redis 8.6.2.
+    /// Redis 8.6.2, which rcsim assumes if the user names no version.
+    #[default]
     Redis8,
     /// Valkey 8.1.1.
     Valkey81,
@@ -40,6 +40,10 @@ impl Version {
         (Version::Valkey90, "valkey-9.0", "Valkey 9.0.3"),
         (Version::Valkey91, "valkey-9.1", "Valkey 9.1.0"),
     ];
+
+    /// The version that the rule book describes, and that has no [`Change`]. It was the default before rcsim 0.8.
+    #[doc(hidden)]
+    pub const BASELINE: Version = Version::Redis70;
 
     /// The oldest and the newest version, one of each family. They stand in for a version that is not known.
     pub const EXTREMES: [Version; 2] = [Version::ALL[0].0, Version::ALL[Version::ALL.len() - 1].0];

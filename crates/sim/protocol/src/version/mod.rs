@@ -166,12 +166,19 @@ pub struct ChangeInfo {
 }
 
 /// How a node behaves: as this version, but without some rules.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Behaviour {
     /// The version of its server.
     pub version: Version,
     /// The rules that it does without.
     pub without: RuleSet,
+}
+
+impl Default for Behaviour {
+    /// That of the rule book: with every rule, and without any [`Change`].
+    fn default() -> Behaviour {
+        Behaviour { version: Version::Redis70, without: RuleSet::default() }
+    }
 }
 
 impl Behaviour {

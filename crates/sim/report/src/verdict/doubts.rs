@@ -30,6 +30,10 @@ fn in_words(doubt: &Doubt, run: &Summary) -> Option<(String, String)> {
             format!("the timeline ended before it reached {id}"),
             "see in the story why what that entry waits for did not happen, or set a later `until`",
         ),
+        Doubt::UnknownOldVersion(id) => (
+            format!("{id} starts another version, and the version before it is only assumed"),
+            r#"give "cluster" the "version" that it runs today, or add --set version=…"#,
+        ),
         Doubt::IdleNemesis { has_begun: false } => {
             ("the run ended before the first random fault".to_owned(), "run for longer")
         }

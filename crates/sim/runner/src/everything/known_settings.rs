@@ -32,7 +32,7 @@ fn knows(binary: &Arc<dyn Binary>, settings: Vec<Setting>) -> bool {
     let mut scenario = Scenario::named("the known settings");
     let cluster = &mut scenario.cluster;
     (cluster.masters, cluster.replicas, cluster.formed, cluster.settings) = (1, 0, false, settings);
-    cluster.version = rcsim_world::closest_version(&**binary);
+    cluster.set_version(rcsim_world::closest_version(&**binary));
     let servers = Servers::default().on_all_nodes(Arc::clone(binary));
     let started = rcsim_world::start_with_servers(&scenario, 1, None, &servers).and_then(|mut engine| {
         engine.run_until(Nanos(200_000_000));

@@ -142,6 +142,7 @@ impl Setup {
             extra: self.extra as u16,
             formed: self.is_formed,
             version: template.cluster.version,
+            assumed_version: template.cluster.assumed_version,
             without: template.cluster.without,
             settings: self.draw_settings(dice),
             nodes: self.draw_nodes(dice),

@@ -53,7 +53,7 @@ fn seconds_of(run: &Summary, name: &str) -> Vec<u64> {
 fn template(version: Version) -> Scenario {
     let mut template =
         parse(r#"{ "name": "x", "nemesis": { "faults": "everything" } }"#).expect("it is valid");
-    template.cluster.version = version;
+    template.cluster.set_version(version);
     template
 }
 

@@ -33,6 +33,7 @@ pub(crate) fn doubts(
     // A run that was shortened on purpose may end before its cluster exists.
     all.extend((options.until_ns.is_none() && lacks_cluster(run)).then_some(Doubt::NoCluster));
     all.extend(have_missed_faults(world, &run.applications).then_some(Doubt::UntestedPrograms));
+    all.extend(unknown_old_version(plan));
     all.extend(idle_nemesis(plan, run));
     if !expected.accepts_no_failover {
         all.extend(missing_failover(plan, run));
@@ -46,6 +47,16 @@ fn lacks_cluster(run: &Summary) -> bool {
     let is_stuck =
         |program: &ProgramRun| program.waits_for_cluster(&run.ending) || program.obstacle().is_some();
     (run.expectations.is_empty() && !run.ending.has_served) || run.programs.iter().any(is_stuck)
+}
+
+/// Whether an upgrade works depends on the version that it begins with. A search for unknown bugs may begin with any.
+fn unknown_old_version(plan: &Scenario) -> Option<Doubt> {
+    let upgrade = plan.timeline.iter().find(|entry| entry.version().is_some())?;
+    let cluster = &plan.cluster;
+    let has_own = |name: &String| cluster.node(name).is_some_and(|node| node.version.is_some());
+    let is_unknown = cluster.assumes_version() && !plan.node_names().iter().all(has_own);
+    let id = upgrade.part_of.as_ref().map_or(&upgrade.id, |part| &part.parent);
+    (is_unknown && !plan.is_generated()).then(|| Doubt::UnknownOldVersion(id.clone()))
 }
 
 /// Each random fault may be without effect, but not all of them. Whether faults have met a user's program is another doubt.

@@ -40,6 +40,17 @@ impl Scenario {
         }
     }
 
+    /// Writes the version even if it is the default, which a later release may change.
+    pub(super) fn write_version(&self, keys: &mut Vec<(String, Json)>) {
+        if keys.iter().all(|(key, _)| key != "cluster") {
+            keys.insert(1, ("cluster".to_owned(), Json::Object(Vec::new())));
+        }
+        if let Some((_, Json::Object(cluster))) = keys.iter_mut().find(|(key, _)| key == "cluster") {
+            cluster.retain(|(key, _)| key != "version");
+            cluster.insert(0, ("version".to_owned(), Json::text(self.cluster.version)));
+        }
+    }
+
     /// Writes those keys, which would be left out as defaults.
     pub(super) fn write_stated_defaults(&self, keys: &mut Vec<(String, Json)>) {
         for value in self.stated_defaults.iter().filter(|value| !self.differs_from_default(**value)) {
@@ -71,6 +82,33 @@ fn insert(keys: &mut Vec<(String, Json)>, path: &str, value: Json) {
 mod tests {
     use super::*;
     use crate::{Vocabulary, parse};
+
+    #[test]
+    fn a_saved_scenario_states_its_version_and_whether_it_was_assumed() {
+        let read = |text: &str, set: &[(&str, &str)]| {
+            crate::parse_with(text, "x.json", &Vocabulary::default(), set).expect("it is valid")
+        };
+        let assumed = read(r#"{ "name": "x" }"#, &[]);
+        let stated = read(r#"{ "name": "x", "cluster": { "version": "redis-8" } }"#, &[]);
+        assert_eq!(assumed, Scenario::named("x"));
+        assert_eq!([&assumed, &stated].map(Scenario::versions_in_words), ["redis-8 (assumed)", "redis-8"]);
+        for scenario in [&assumed, &stated] {
+            assert!(scenario.to_json().contains(r#""version": "redis-8""#));
+            assert_eq!(read(&crate::checksum::with_checksum(&scenario.to_json()), &[]), *scenario);
+        }
+        assert_eq!(read(&assumed.to_json(), &[("cluster.version", "redis-8")]), stated);
+    }
+
+    #[test]
+    fn what_an_earlier_release_saved_without_a_version_stays_on_redis_7_0() {
+        let version = |text: &str| {
+            parse(text, "x.json", &Vocabulary::default()).expect("it is valid").versions_in_words()
+        };
+        assert_eq!(version(r#"{ "x-rcsim-checksum": "0", "name": "x" }"#), "redis-7.0");
+        assert_eq!(version(r#"{ "name": "x", "seed": "7", "cluster": { "masters": 4 } }"#), "redis-7.0");
+        assert_eq!(version(r#"{ "name": "x", "seed": "7", "cluster": { "version": "7.4" } }"#), "redis-7.4");
+        assert_eq!(version(r#"{ "name": "x", "seed": 7 }"#), "redis-8 (assumed)");
+    }
 
     #[test]
     fn a_key_that_repeats_its_default_gives_the_value_and_survives_writing() {

@@ -37,8 +37,10 @@ object! {
         pub config_file: ConfigFile = with_default("config-file", r#""none""#, r#""writable""#),
         /// Settings of all nodes, by their names in redis.conf; durations may carry a unit.
         pub settings: Vec<(String, String)> = with_default("settings", "{}", r#"{ "cluster-node-timeout": "5s" }"#),
-        /// The server version of the nodes.
-        pub version: Version = with_default("version", r#""redis-7.0""#, r#""valkey-9.1""#),
+        /// The server version of the nodes. Reports call the default assumed.
+        pub version: Version = with_default("version", r#""redis-8""#, r#""valkey-9.1""#),
+        /// rcsim fills this in if nobody has named a version, so that a saved scenario still calls its `version` assumed.
+        pub assumed_version: Option<Version> = optional(ASSUMED_VERSION, r#""redis-8""#),
         /// The releases without a model of their own that a `version` has named. rcsim fills this in, so that reports and
         /// saved scenarios keep their names.
         pub releases: Vec<String> = optional("releases", r#"["valkey-9.2"]"#).of(ValueKind::List(0, &ValueKind::Text)),
@@ -54,6 +56,8 @@ object! {
         String = optional(crate::redis_conf::KEY, r#""redis.conf""#),
     }
 }
+
+pub(crate) const ASSUMED_VERSION: &str = "assumed-version";
 
 const NAMES: ValueKind = ValueKind::List(0, &NAME);
 
@@ -201,11 +205,21 @@ pub enum MemberRole {
 impl Default for Cluster {
     /// Three masters with one replica each, formed, with Redis' defaults.
     fn default() -> Cluster {
-        completed("{}")
+        Cluster { assumed_version: Some(Version::default()), ..completed("{}") }
     }
 }
 
 impl Cluster {
+    /// Whether nobody has named the version of the cluster.
+    pub fn assumes_version(&self) -> bool {
+        self.assumed_version == Some(self.version)
+    }
+
+    /// Names the version of the cluster, so that it is no longer assumed.
+    pub fn set_version(&mut self, version: Version) {
+        (self.version, self.assumed_version) = (version, None);
+    }
+
     /// The version that a node starts as.
     pub fn version_of(&self, node: &str) -> Version {
         self.node(node).and_then(|node| node.version).unwrap_or(self.version)

@@ -6,7 +6,7 @@ use rcsim_protocol::phrases::enumerated;
 use super::{Profile, Scenario};
 
 impl Scenario {
-    /// The simulated servers: `redis-7.0`, `redis-7.4; redis-8 on n4`, or `valkey-9.1 (the nearest model of valkey-9.2)`.
+    /// The simulated servers: `redis-8 (assumed)`, `redis-7.4; redis-8 on n4`, or `valkey-9.1 (the nearest model of valkey-9.2)`.
     pub fn versions_in_words(&self) -> String {
         let cluster = &self.cluster;
         let named = |version: Version| {
@@ -16,7 +16,8 @@ impl Scenario {
                 meant => format!("{version} (the nearest model of {})", enumerated(&meant, "and")),
             }
         };
-        let mut parts = vec![named(cluster.version)];
+        let assumed = if cluster.assumes_version() { " (assumed)" } else { "" };
+        let mut parts = vec![named(cluster.version) + assumed];
         parts.extend(
             cluster
                 .nodes

@@ -80,6 +80,9 @@ fn complete(scenario: &mut Scenario, root: &TreeNode) {
         && scenario.timeline.iter().any(|entry| entry.origin.is_drawn());
     crate::migrations::add_parts_to_old_plan(scenario, root);
     super::nemesis::make_room_for_faults(scenario, root);
+    if root.get("cluster").and_then(|cluster| cluster.get("version")).is_none() {
+        scenario.cluster.assumed_version = Some(scenario.cluster.version);
+    }
     scenario.complete_stated_defaults(root);
     scenario.complete_fork_time(root);
     let named = crate::redis_conf::texts_of("version", root).into_iter().map(str::to_owned);

@@ -17,6 +17,11 @@ pub trait ScenarioFiles {
 
     /// The one name of a file, however the path is written; `None` if it is missing or a folder.
     fn identity(&self, path: &Path) -> Option<PathBuf>;
+
+    /// Whether the place of the scenario shows that rcsim has saved it, as in the folder of a sweep.
+    fn is_saved(&self, _scenario: &str) -> bool {
+        false
+    }
 }
 
 pub(super) fn is_pattern(path: &str) -> bool {

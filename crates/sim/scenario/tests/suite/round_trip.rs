@@ -357,6 +357,7 @@ fn cluster() -> impl Strategy<Value = Cluster> {
         config_file: if extra == 0 { ConfigFile::Writable } else { ConfigFile::ReadOnly },
         settings: vec![("cluster-node-timeout".to_owned(), timeout.to_string())],
         version: if extra == 2 { Version::Redis8 } else { Version::Redis70 },
+        assumed_version: (extra == 2).then_some(Version::Redis8),
         without: RuleSet::from_iter((extra == 1).then_some(Rule::OneVotePerEpoch)),
         nodes: nodes.0.into_iter().chain([nodes.1]).collect(),
     })

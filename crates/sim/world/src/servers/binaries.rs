@@ -126,11 +126,9 @@ impl Binaries {
             self.add_note(format!(
                 "The restart as {version} starts {server} again, so it tests no upgrade: give {version} its own binary."
             ));
-        } else if closest != version && (version != Version::default() || !scenario.expect.is_empty()) {
-            let by_default = if version == Version::default() { " (the default)" } else { "" };
+        } else if closest != version && scenario.cluster.assumed_version != Some(version) {
             self.add_note(format!(
-                "The scenario is written for {version}{by_default}, but {server} runs instead and may behave \
-                 differently."
+                "The scenario is written for {version}, but {server} runs instead and may behave differently."
             ));
         }
         closest

@@ -155,6 +155,21 @@ impl Servers {
         !self.for_versions.is_empty()
     }
 
+    /// The scenario, with the version of these binaries in place of an assumed one. Models beside them must be able to
+    /// exchange snapshots with them.
+    pub fn with_their_version<'a>(&self, scenario: &'a Scenario) -> std::borrow::Cow<'a, Scenario> {
+        let mut scenario = std::borrow::Cow::Borrowed(scenario);
+        if let Some(binary) = self.for_all.as_ref().or(self.for_nodes.first().map(|it| &it.1))
+            && scenario.cluster.assumes_version()
+            && !self.has_binary_for_a_version()
+        {
+            let cluster = &mut scenario.to_mut().cluster;
+            cluster.version = closest_version(&**binary);
+            cluster.assumed_version = Some(cluster.version);
+        }
+        scenario
+    }
+
     /// The binary for all nodes, unless some node or version has a binary of another release.
     pub fn common_binary(&self) -> Option<&Arc<dyn Binary>> {
         let common = self.for_all.as_ref()?;

@@ -62,10 +62,11 @@ fn an_unknown_release_runs_as_the_newest_version_of_its_family_and_the_report_sa
 
 #[test]
 fn a_restart_with_another_version_but_the_same_binary_is_reported() {
-    let scenario = Scenario::named("x");
+    let mut scenario = Scenario::named("x");
+    scenario.cluster.set_version(Version::Redis70);
     let servers = Servers::default().on_all_nodes(binary("Redis", "7.0.15"));
     let mut binaries = Binaries::new(&servers, &scenario).unwrap();
-    assert_eq!(binaries.select_server(Place(0), version("redis-8"), &scenario), Version::default());
+    assert_eq!(binaries.select_server(Place(0), version("redis-8"), &scenario), Version::Redis70);
     assert!(matches!(&notes(&binaries)[..], [note] if note.contains("tests no upgrade")));
 }
 
@@ -112,4 +113,13 @@ fn only_a_cluster_of_models_and_binaries_leaves_an_optional_atomic_migration_out
     let mixed = Servers::default().on_node("n1", binary("Redis", "8.8.0"));
     assert!(is_left_out(false, &mixed) && !is_left_out(true, &mixed));
     assert!(!is_left_out(false, &Servers::default().on_all_nodes(binary("Redis", "8.8.0"))));
+}
+
+#[test]
+fn models_beside_a_binary_take_its_version_unless_the_scenario_names_one() {
+    let servers = Servers::default().on_node("n1", binary("Redis", "7.0.15"));
+    let mut scenario = Scenario::named("x");
+    assert_eq!(servers.with_their_version(&scenario).versions_in_words(), "redis-7.0 (assumed)");
+    scenario.cluster.set_version(Version::Redis8);
+    assert_eq!(servers.with_their_version(&scenario).versions_in_words(), "redis-8");
 }

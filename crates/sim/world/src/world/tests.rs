@@ -38,7 +38,7 @@ fn the_fast_paths_change_no_run_in_any_version() {
     let mut scenario = rcsim_scenario::parse(EVERY_OBSTACLE, "test", &Vocabulary::default())
         .unwrap_or_else(|error| panic!("{error}"));
     for (seed, (version, name, _)) in (1..).zip(Version::ALL) {
-        scenario.cluster.version = *version;
+        scenario.cluster.set_version(*version);
         let [mut fast, mut general] = [false, true].map(|forbids_fast_paths| {
             let mut engine = crate::start(&scenario, seed);
             engine.parts().0.io.forbids_fast_paths = forbids_fast_paths;

@@ -92,7 +92,7 @@ fn the_model_answers_a_command_that_a_binary_sends_in_pieces() {
 #[test]
 fn anything_that_the_model_cannot_take_ends_the_run_with_an_error() {
     for (port, bytes, cause) in [
-        (16379, packet(MessageKind::Ping), "n2 runs the model of redis-7.0, which cannot read what"),
+        (16379, packet(MessageKind::Ping), "n2 runs the model of redis-8, which cannot read what"),
         (6379, b"CLUSTER SYNCSLOTS ESTABLISH\r\n".to_vec(), "an atomic slot migration between a binary and"),
     ] {
         let n1 = ScriptedBinary::new([vec![connect_to_n2(port), send(200, OPENED, &bytes)]]);

@@ -108,6 +108,7 @@ fn the_same_input_gives_the_same_scenario() {
 #[ignore = "slow"]
 fn a_real_finding_is_kept_with_its_signature() {
     let mut scenario = large();
+    scenario.cluster.set_version(rcsim_protocol::Version::Redis70);
     (scenario.cluster.masters, scenario.cluster.replicas) = (1, 1);
     scenario.timeline = (0..6).map(|number| crash(number, "n2", 1_234 + 777 * number as u64)).collect();
     let shrink = Shrink {

@@ -315,6 +315,7 @@ fn cluster(project: &Project<'_>, programs: &[Planned]) -> Cluster {
             false => ConfigFile::None,
         },
         version: common,
+        assumed_version: project.containers[nodes[0].container].start.version.is_none().then_some(common),
         nodes: overrides,
         settings: shared,
         ..Cluster::default()

@@ -28,6 +28,7 @@ impl Deployment {
             replicas: replicas as u16,
             names: names.collect(),
             version: binary::DEFAULT,
+            assumed_version: None,
             ..Cluster::default()
         };
         let usual = cluster.members();
@@ -154,7 +155,7 @@ pub(super) fn read(
     };
     let mut deployment = Deployment::new((0..primaries).map(shard).collect());
     if let Some(binary) = of.and_then(|of| of.get("valkey_binary")) {
-        deployment.cluster.version = binary::version(binary, artifacts, import)?;
+        deployment.cluster.set_version(binary::version(binary, artifacts, import)?);
     }
     for_instances(of, "instance_binaries", &mut deployment, import, &|node, value, import| {
         node.version = binary::version(value, artifacts, import);

@@ -69,7 +69,7 @@ fn deployment(node: Option<&TreeNode>, import: &mut FuzzerImport) -> Option<Depl
     };
     let mut deployment = Deployment::new((0..shards).map(shard).collect());
     if let Some(binary) = of.and_then(|of| of.get("valkey_binary")) {
-        deployment.cluster.version = binary::version(binary, None, import)?;
+        deployment.cluster.set_version(binary::version(binary, None, import)?);
     }
     deployment.cluster.settings = server_config::of_all(None, &[deployment.cluster.version], import);
     Some(deployment)

@@ -351,7 +351,7 @@ fn the_tag_of_an_image_chooses_the_version() {
         ("valkey/valkey:8", "valkey-8.1", false),
         ("valkey/valkey:9.0.3", "valkey-9.0", false),
         ("valkey/valkey", "valkey-9.1", false),
-        ("example/cache:8", "redis-7.0", true),
+        ("example/cache:8", "redis-8", true),
     ] {
         let text = three("    command: redis-server --cluster-enabled yes --protected-mode no", "");
         let options = ComposeOptions { create: true, ..ComposeOptions::default() };

@@ -100,11 +100,7 @@ fn only_the_simulated_release_is_said_not_to_start() {
 
 #[test]
 fn what_is_not_simulated_is_not_blamed_on_the_server() {
-    for (image, line) in [
-        ("redis:7.4", "a.b 1"),
-        ("redis:7.4", "dbfilename \"\""),
-        ("example/cache", "maxmemory-policy allkeys-lrm"),
-    ] {
+    for (image, line) in [("redis:7.4", "a.b 1"), ("redis:7.4", "dbfilename \"\"")] {
         let errors = errors(image, line);
         assert!(errors.contains("cannot be simulated") && !errors.contains("does not start"), "{errors}");
     }

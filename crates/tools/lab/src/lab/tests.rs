@@ -16,7 +16,7 @@ pub(super) fn ask(lab: &mut Lab, request: Value) -> Value {
 /// Three masters with two replicas each; n1 is killed after 2 s.
 fn killed() -> Value {
     json!({
-        "name": "x", "cluster": { "replicas": 2, "settings": { "cluster-node-timeout": "1s" } },
+        "name": "x", "cluster": { "version": "redis-7.0", "replicas": 2, "settings": { "cluster-node-timeout": "1s" } },
         "timeline": [{ "at": "2s", "crash": "n1" }], "until": "8s",
     })
 }

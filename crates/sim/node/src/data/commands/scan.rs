@@ -204,7 +204,7 @@ mod tests {
 
     #[test]
     fn cursors_have_the_forms_that_redis_reads() {
-        let read = |word: &str| parse_cursor(word.as_bytes(), Version::default());
+        let read = |word: &str| parse_cursor(word.as_bytes(), Version::Redis70);
         assert_eq!(
             (read(""), read("007"), read("+7"), read("-1")),
             (Some(0), Some(7), Some(7), Some(u64::MAX))

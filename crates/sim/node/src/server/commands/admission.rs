@@ -114,7 +114,7 @@ static PLAIN_REQUESTS: LazyLock<[CheckedCommand<'static>; 2]> = LazyLock::new(||
     static COMMANDS: LazyLock<[Command; 2]> =
         LazyLock::new(|| [Command::new(["GET", "key"]), Command::new(["SET", "key", "value"])]);
     COMMANDS.each_ref().map(|command| {
-        let declaration = CommandTable::of(Version::default()).look_up(command).expect("GET and SET exist");
+        let declaration = CommandTable::of(Version::BASELINE).look_up(command).expect("GET and SET exist");
         CheckedCommand::new(declaration, command, &SESSION, declaration.flags)
     })
 });

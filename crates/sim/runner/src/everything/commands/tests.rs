@@ -13,7 +13,8 @@ fn parse(text: &str) -> Result<Scenario, rcsim_scenario::Diagnostics> {
 }
 
 fn template() -> Scenario {
-    parse(r#"{ "name": "x", "nemesis": { "faults": "everything" } }"#).expect("it is valid")
+    parse(r#"{ "name": "x", "cluster": { "version": "redis-7.0" }, "nemesis": { "faults": "everything" } }"#)
+        .expect("it is valid")
 }
 
 fn words(text: &str) -> Vec<Reply> {
@@ -71,7 +72,7 @@ fn drawn_for(release: Release, seed: u64) -> Scenario {
 fn drawn_from(table: &CommandTable, release: Release, seed: u64) -> Scenario {
     let mut template = template();
     let (major, minor) = release.series();
-    template.cluster.version = Version::of_server(release.vendor(), &format!("{major}.{minor}.0"));
+    template.cluster.set_version(Version::of_server(release.vendor(), &format!("{major}.{minor}.0")));
     let [mut choices, mut own] = ["everything", "commands"].map(|name| Streams::new(seed).stream(name, &[]));
     draw_with_commands(&template, &mut choices, release, table, &mut own)
 }

@@ -6,7 +6,7 @@ use super::*;
 use crate::lesson::experiment::Position;
 
 /// Three masters with two replicas each; n1 is killed after 5 s, and one of n4 and n7 takes over.
-const KILLED: &str = r#"{ "name": "x", "cluster": { "replicas": 2, "settings": { "cluster-node-timeout": "1s" } },
+const KILLED: &str = r#"{ "name": "x", "cluster": { "version": "redis-7.0", "replicas": 2, "settings": { "cluster-node-timeout": "1s" } },
     "timeline": [{ "at": "5s", "crash": "n1" }], "until": "12s", "lesson": [{ "at": "4s", "says": "" }, { "at": "11s", "says": "" }] }"#;
 
 fn names() -> Names {
