@@ -7,6 +7,8 @@ use rcsim::prelude::*;
 use rcsim::strategies::{Case, Family, cases, cases_of, hold, timelines, topologies};
 use rcsim_observe::Verdict;
 
+use crate::small_scenarios::small_scenario;
+
 /// A master without a replica restarts. That takes a few seconds without data, and much longer with them.
 fn restart(keys: &str, seed: u64) -> Case {
     let text = format!(
@@ -23,13 +25,28 @@ fn properties_agree_with_a_single_run() {
     let expected =
         [(r#""data": "none","#, Verdict::Passed), ("", Verdict::Vacuous), (data, Verdict::Violated)];
     for (seed, (keys, verdict)) in (7..).zip(expected) {
-        let case = restart(keys, seed);
-        assert_eq!(rcsim::run(&case.scenario, &Options::seeded(seed)).verdict, verdict);
-        assert_eq!(hold(&case).map_or_else(|it| it.summary.verdict, |it| it.verdict), verdict);
-
-        let outcome = Property::new(Just(case)).cases(1).must_fail().unwrap_or_else(|error| error);
-        assert_eq!(outcome.failure().map_or(Verdict::Passed, |it| it.summary.verdict), verdict, "{outcome}");
+        assert_eq!(agreed_verdict(restart(keys, seed)), verdict);
     }
+}
+
+#[test]
+#[ignore = "slow"]
+fn properties_agree_with_a_single_run_about_random_scenarios() {
+    let verdicts = Vec::from_iter((1..=20).map(|seed| {
+        let scenario = rcsim::parse(&small_scenario(seed).to_string()).expect("it is valid");
+        agreed_verdict(Case { scenario, seed })
+    }));
+    assert!([Verdict::Passed, Verdict::Violated, Verdict::Vacuous].iter().all(|it| verdicts.contains(it)));
+}
+
+/// The verdict of `rcsim::run`, which `hold` and a `Property` must have too.
+fn agreed_verdict(case: Case) -> Verdict {
+    let verdict = rcsim::run(&case.scenario, &Options::seeded(case.seed)).verdict;
+    assert_eq!(hold(&case).map_or_else(|it| it.summary.verdict, |it| it.verdict), verdict, "{case:?}");
+
+    let outcome = Property::new(Just(case)).cases(1).must_fail().unwrap_or_else(|error| error);
+    assert_eq!(outcome.failure().map_or(Verdict::Passed, |it| it.summary.verdict), verdict, "{outcome}");
+    verdict
 }
 
 #[test]

@@ -121,6 +121,8 @@ mod requests;
 mod restart_policies;
 mod scenarios;
 mod slot_migrations;
+#[path = "../support/small_scenarios.rs"]
+mod small_scenarios;
 mod style;
 mod transaction_walk;
 mod transcripts;

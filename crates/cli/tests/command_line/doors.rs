@@ -1,9 +1,12 @@
 //! Every command gives a run the verdict that `rcsim::run` gives it. `tests/suite/doors.rs` does the same for properties.
 
+use std::collections::BTreeSet;
+
 use rcsim::Options;
 use serde_json::{Value, json};
 
 use crate::binary::{object, rcsim_reading};
+use crate::small_scenarios::small_scenario;
 
 /// A master without a replica restarts. That takes a few seconds without data, and much longer with them.
 fn restart(data: Option<Value>) -> Value {
@@ -38,22 +41,43 @@ fn all_commands_agree_about_one_seed() {
         (restart(Some(json!({ "bytes": "2GB", "keys": 2_000_000 }))), 1, "still has the finding"),
     ];
     for (seed, (scenario, code, words_of_shrink)) in (7..).zip(cases) {
-        let text = scenario.to_string();
-        let call = |line: &str| {
-            let line = format!("{line} --seed {seed}");
-            rcsim_reading(&text, &Vec::from_iter(line.split(' ')))
-        };
-        let verdict = rcsim::run(&rcsim::parse(&text).expect("it is valid"), &Options::seeded(seed)).verdict;
-        assert_eq!(i32::from(verdict.exit_code()), code, "{text}");
-
-        assert_eq!(call("run - -q").code, code, "{text}");
-        assert_eq!(call("explore - --seeds 1").code, code, "{text}");
-        assert_eq!(object(&call("explain - --format json"))["verdict"], verdict.name(), "{text}");
-        let compared = object(&call("compare - --seeds 1 --vary hz=10,20 --format json"));
-        assert_eq!(compared["variants"][0]["passed"], i32::from(code == 0), "{text}");
-        let shrunk = call("shrink - --runs 5").stderr.split_whitespace().collect::<Vec<_>>().join(" ");
+        let (agreed, shrunk) = agreed_exit_code(&scenario, seed);
+        assert_eq!(agreed, code, "{scenario}");
         assert!(shrunk.contains(words_of_shrink), "{shrunk}");
     }
+}
+
+#[test]
+#[ignore = "slow"]
+fn all_commands_agree_about_random_scenarios() {
+    let codes = BTreeSet::from_iter((1..=20).map(|seed| agreed_exit_code(&small_scenario(seed), seed).0));
+    assert!([0, 1, 5].iter().all(|code| codes.contains(code)), "{codes:?}");
+}
+
+/// Checks that each command has the verdict of `rcsim::run`. Returns its exit code, and the messages of `shrink`.
+fn agreed_exit_code(scenario: &Value, seed: u64) -> (i32, String) {
+    let text = scenario.to_string();
+    let call = |line: &str| {
+        let line = format!("{line} --seed {seed}");
+        rcsim_reading(&text, &Vec::from_iter(line.split(' ')))
+    };
+    let verdict = rcsim::run(&rcsim::parse(&text).expect("it is valid"), &Options::seeded(seed)).verdict;
+    let code = i32::from(verdict.exit_code());
+
+    assert_eq!(call("run - -q").code, code, "{text}");
+    assert_eq!(call("explore - --seeds 1").code, code, "{text}");
+    assert_eq!(object(&call("explain - --format json"))["verdict"], verdict.name(), "{text}");
+    let compared = object(&call("compare - --seeds 1 --vary hz=10,20 --format json"));
+    assert_eq!(compared["variants"][0]["passed"], i32::from(code == 0), "{text}");
+    let shrunk = call("shrink - --runs 5");
+    let messages = shrunk.stderr.split_whitespace().collect::<Vec<_>>().join(" ");
+    let is_right = match code {
+        0 => !messages.contains("inconclusive"),
+        5 => shrunk.code == 2 && messages.contains("is inconclusive"),
+        _ => shrunk.code == 0,
+    };
+    assert!(is_right, "{text}: {messages}");
+    (code, messages)
 }
 
 #[test]

@@ -104,6 +104,8 @@ mod program_reports;
 mod programs;
 #[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
 mod programs_with_children;
+#[path = "../../../../tests/support/random.rs"]
+mod random;
 #[cfg(unix)]
 #[path = "../../../../tests/support/real_server.rs"]
 mod real_server;
@@ -125,6 +127,8 @@ mod serving;
 mod shrinking;
 #[cfg(target_os = "linux")]
 mod signals;
+#[path = "../../../../tests/support/small_scenarios.rs"]
+mod small_scenarios;
 #[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
 mod standalone_servers;
 mod starting;
