@@ -60,7 +60,7 @@ await test("nodes go down and return, also at other addresses", async () => {
 });
 
 await test("operations change the cluster", async () => {
-  await using cluster = await startCluster(options);
+  await using cluster = await startCluster({ ...options, version: "redis-7.0" });
   await cluster.reshard("n1", "n2", 1);
   await cluster.moveSlot({ key: "b" }, "n2", { half: true });
   await cluster.moveSlot(3300, "n2");

@@ -97,7 +97,8 @@ fn a_reader_of_any_json_output_finds_all_that_it_knows() {
 #[ignore = "slow"]
 fn saved_plans_still_pass() {
     for plan in ["audit", "commands", "drills", "mistakes", "nemesis", "races"] {
-        run_line(&format!("run FOLDER/plans/{plan}.json --quiet"), 0);
+        let report = run_line(&format!("run FOLDER/plans/{plan}.json --quiet --format json"), 0);
+        assert_eq!(parse(&report.stdout)["version"].as_str().and_then(|it| it.get(..9)), Some("redis-7.0"));
     }
 }
 

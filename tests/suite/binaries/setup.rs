@@ -109,7 +109,7 @@ fn binary_fork_continues_like_the_original() {
 #[ignore = "needs server binaries"]
 fn binary_for_a_version_starts_when_a_node_restarts_with_that_version() {
     let servers = Servers::default().version(Version::Valkey91, &binaries()[0]).unwrap();
-    let mut cluster = quick_cluster().build_with(&servers).unwrap();
+    let mut cluster = quick_cluster().version(Version::Redis70).build_with(&servers).unwrap();
     assert!(cluster.binary_report().is_empty());
     cluster.crash("n4").unwrap();
     cluster.restart_as("n4", Version::Valkey91).unwrap();
@@ -180,7 +180,7 @@ fn binary_is_refused_with_the_reason_if_the_scenario_needs_the_model() {
         assert!(matches!(&error, Error::Unsupported(text) if text.contains(reason)), "{error}");
     }
     let unused = Servers::default().version(Version::Valkey90, &binaries()[0]).unwrap();
-    assert!(run_cluster("{}", &unused).unwrap_err().to_string().contains("choose one of redis-7.0"));
+    assert!(run_cluster("{}", &unused).unwrap_err().to_string().contains("choose one of redis-8"));
 
     let other_node = Servers::default().node("n2", &binaries()[0]).unwrap();
     run_cluster(r#"{ "nodes": [ { "name": "n1", "without": ["one-vote-per-epoch"] } ] }"#, &other_node)

@@ -273,6 +273,16 @@ fn an_upgrade_from_an_assumed_version_is_inconclusive() {
 }
 
 #[test]
+fn without_a_cluster_at_the_start_no_node_is_a_stranger() {
+    let keys = json!({
+        "cluster": { "masters": 2, "replicas": 0, "formed": false },
+        "timeline": (["n2", "n1"].map(|node| command(node, "CLUSTER ADDSLOTSRANGE 0 16383"))),
+    });
+    let ended = rcsim_reading(&scenario(keys).to_string(), &["run", "-"]);
+    assert!(ended.stdout.contains("verdict") && !ended.stdout.contains("(S10"), "{}", ended.stdout);
+}
+
+#[test]
 fn the_slots_of_a_stranger_count_only_after_it_has_met_the_cluster() {
     let lost_writes = |further: &[Value]| {
         let claim =

@@ -141,6 +141,7 @@ impl MixedCluster {
         ]);
         let script = format!(
             "rcsim serve --bus --bind 127.0.0.1 --port {n1} --set cluster.replicas=0 --set 'timeline={timeline}' \
+               --set version=redis-7.0 \
                --set cluster.settings.cluster-node-timeout=2s --set cluster.settings.repl-diskless-sync-delay=0 &
              redis-server --bind 127.0.0.1 --port {real} --cluster-enabled yes --cluster-node-timeout 2000 \
                --repl-diskless-sync-delay 0 --enable-debug-command yes &"

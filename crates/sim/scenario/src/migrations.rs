@@ -130,7 +130,13 @@ pub(crate) fn seems_saved(root: &TreeNode) -> bool {
     let entries = root.get("timeline").map(TreeNode::elements).unwrap_or_default();
     let is_decimal =
         |seed: &TreeNode| matches!(&seed.data, TreeData::Text(text) if text.parse::<u64>().is_ok());
-    (root.get("seed").is_some_and(is_decimal) || entries.iter().any(|entry| entry.get("origin").is_some()))
+    // The form of [`origins_in_old_plan`].
+    let is_old_drawn = |entry: &TreeNode| {
+        entry.get("id").and_then(TreeNode::text).is_some_and(|id| id.starts_with("nemesis-"))
+            && entry.get("must-fire").and_then(TreeNode::flag) == Some(false)
+    };
+    let is_drawn = entries.iter().any(|entry| entry.get("origin").is_some() || is_old_drawn(entry));
+    (root.get("seed").is_some_and(is_decimal) || is_drawn)
         && entries.iter().all(|entry| entry.get("id").is_some())
         && root.get(crate::checksum::NAME).is_none()
 }

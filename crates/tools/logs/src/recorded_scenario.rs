@@ -54,7 +54,11 @@ pub fn scenario(incident: &LoggedIncident, explanation: &IncidentExplanation) ->
     paragraphs.extend(explanation.faults.iter().take(MOST_FAULTS).map(|fault| paragraph(incident, fault)));
     scenario.description = Some(paragraphs.join("\n"));
     members(incident, quiet_ms, &mut scenario, &mut assumed);
-    scenario.cluster.set_version(version(incident.version(), &mut assumed));
+    match incident.version() {
+        Some(told) => scenario.cluster.set_version(closest_version(told)),
+        None => assumed
+            .push(format!("the servers are {}, because no log shows the version", scenario.cluster.version)),
+    }
     let timeout = Span::from_millis(u64::try_from(explanation.timeout_ms).unwrap_or(15_000));
     scenario.cluster.settings.push(("cluster-node-timeout".to_owned(), timeout.as_millis().to_string()));
     if !explanation.is_timeout_known {
@@ -304,11 +308,7 @@ fn natural(name: &str) -> (String, usize, String) {
 }
 
 /// The simulated server that is closest.
-fn version(told: Option<&str>, assumed: &mut Vec<String>) -> Version {
-    let Some(told) = told else {
-        assumed.push(format!("the servers are {}, because no log shows the version", Version::default()));
-        return Version::default();
-    };
+fn closest_version(told: &str) -> Version {
     let (server, numbers) = told.split_once(' ').unwrap_or(("redis", told));
     Version::of_numbers(if server == "valkey" { ServerFamily::Valkey } else { ServerFamily::Redis }, numbers)
 }

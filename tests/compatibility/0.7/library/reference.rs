@@ -16,7 +16,7 @@ const SECOND: Duration = Duration::from_secs(1);
 
 const SCENARIO: &str = r#"{
   "name": "a master dies",
-  "cluster": { "settings": { "cluster-node-timeout": "1s" } },
+  "cluster": { "version": "redis-7.0", "settings": { "cluster-node-timeout": "1s" } },
   "timeline": [{ "at": "2s", "crash": "n1" }],
   "expect": [{ "eventually": "cluster-ok", "within": "5s", "of": "crash" }],
   "until": "10s",
@@ -197,7 +197,7 @@ fn each_strategy_gives_a_case_that_holds() -> Tested {
 fn nodes_run_server_binaries() -> Tested {
     let path = crate::binaries::binaries().remove(0);
     let servers = Servers::all(&path)?.node("n4", &path)?.version(Version::Redis70, &path)?;
-    let mut cluster = Simulation::builder().build_with(&servers)?;
+    let mut cluster = Simulation::builder().version(Version::Redis70).build_with(&servers)?;
     cluster.crash("n1")?;
     cluster.recovers_within(Duration::from_secs(30))?;
     assert!(!cluster.server_log("n4")?.is_empty());

@@ -13,7 +13,7 @@ use super::{KnownWeaknessMode, TableFormat, rule, span};
 
 pub(super) const EXAMPLES: &str = "\
 Examples:
-  rcsim model-check                                   two candidates, three voters and one crash on Redis 7.0
+  rcsim model-check                                   two candidates, three voters and one crash on Redis 8
   rcsim model-check --version valkey-9.1 --out found  keep the counterexamples as scenarios
   rcsim model-check --without one-vote-per-epoch      show why a safeguard is needed
   rcsim model-check --voters 2 --crashes 2 --no-queued-output

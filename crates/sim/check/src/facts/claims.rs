@@ -48,6 +48,8 @@ pub(crate) struct Claims {
     /// The places that have owned slots, or have known a node that does.
     members: BTreeSet<Place>,
     strangers: BTreeSet<Place>,
+    /// Whether the run has begun with a cluster. If not, no group of nodes is more "the cluster" than another.
+    was_formed: bool,
 }
 
 impl Claims {
@@ -129,7 +131,9 @@ impl Claims {
             .owning()
             .any(|(other, claim)| world.node(other).is_some() && !claim.slots.is_disjoint(slots));
         let is_first_look = self.of(place).is_none();
-        if !has_met && !is_first_look && (has_rival || self.is_stranger(place) && !slots.is_empty()) {
+        self.was_formed |= is_first_look && !slots.is_empty();
+        let may_be_stranger = self.was_formed && !has_met && !is_first_look;
+        if may_be_stranger && (has_rival || self.is_stranger(place) && !slots.is_empty()) {
             self.strangers.insert(place);
             return false;
         }

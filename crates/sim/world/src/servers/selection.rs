@@ -155,17 +155,18 @@ impl Servers {
         !self.for_versions.is_empty()
     }
 
-    /// The scenario, with the version of these binaries in place of an assumed one. Models beside them must be able to
+    /// The scenario, with the oldest version of these binaries in place of an assumed one. Models beside them must be able to
     /// exchange snapshots with them.
     pub fn with_their_version<'a>(&self, scenario: &'a Scenario) -> std::borrow::Cow<'a, Scenario> {
         let mut scenario = std::borrow::Cow::Borrowed(scenario);
-        if let Some(binary) = self.for_all.as_ref().or(self.for_nodes.first().map(|it| &it.1))
+        let binaries = self.for_all.iter().chain(self.for_nodes.iter().map(|it| &it.1));
+        let versions = binaries.map(|binary| closest_version(&**binary));
+        if let Some(oldest) = versions.min_by_key(|version| (version.snapshots(), *version))
             && scenario.cluster.assumes_version()
             && !self.has_binary_for_a_version()
         {
             let cluster = &mut scenario.to_mut().cluster;
-            cluster.version = closest_version(&**binary);
-            cluster.assumed_version = Some(cluster.version);
+            (cluster.version, cluster.assumed_version) = (oldest, Some(oldest));
         }
         scenario
     }

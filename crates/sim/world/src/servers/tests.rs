@@ -117,7 +117,8 @@ fn only_a_cluster_of_models_and_binaries_leaves_an_optional_atomic_migration_out
 
 #[test]
 fn models_beside_a_binary_take_its_version_unless_the_scenario_names_one() {
-    let servers = Servers::default().on_node("n1", binary("Redis", "7.0.15"));
+    let servers =
+        Servers::default().on_node("n1", binary("Valkey", "9.1.0")).on_node("n2", binary("Redis", "7.0.15"));
     let mut scenario = Scenario::named("x");
     assert_eq!(servers.with_their_version(&scenario).versions_in_words(), "redis-7.0 (assumed)");
     scenario.cluster.set_version(Version::Redis8);
