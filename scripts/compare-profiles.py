@@ -50,7 +50,7 @@ def run(rcsim: str, case: Case, seed: int, keys: dict[str, Any], words: list[str
     """Runs the scenario of a case with further keys, and returns the JSON report."""
     scenario = {
         "name": case.fault,
-        "cluster": {"settings": {"cluster-node-timeout": f"{case.node_timeout_s}s"}},
+        "cluster": {"version": "redis-7.0", "settings": {"cluster-node-timeout": f"{case.node_timeout_s}s"}},
         "timeline": [{"at": f"{TRIAL['fault-at-s']}s", **TRIAL["faults"][case.fault]}],
         "until": f"{TRIAL['seconds']}s",
         "end": "until",

@@ -182,7 +182,12 @@ def simulate(rcsim: str, real: Measurement) -> dict[str, float]:
         writes = {"writes": f"{round(rate * 1e6)}B/s"} if rate else {}
         scenario = {
             "name": "bulk",
-            "cluster": {"masters": 2, "settings": SETTINGS, "nodes": [{"name": "n2", "slots": "none"}]},
+            "cluster": {
+                "version": "redis-7.0",
+                "masters": 2,
+                "settings": SETTINGS,
+                "nodes": [{"name": "n2", "slots": "none"}],
+            },
             "data": {"bytes": f"{real.memory}B", "keys": real.keys} | writes,
             "network": {"latency": f"{real.round_trip_us // 2}us"},
             "timeline": entries,

@@ -128,7 +128,8 @@ def false_alarms(setup: Setup) -> Iterator[Command]:
 
 def safeguards(setup: Setup) -> Iterator[Command]:
     """The missing safeguards that the default search notices."""
-    yield [setup.rcsim, "ablate", "--blind", "--seed", setup.seed, "--budget", f"{setup.size(2)}s"]
+    search = ["--scenario", "tests/data/search-on-redis-7.0.json"]
+    yield [setup.rcsim, "ablate", "--blind", *search, "--seed", setup.seed, "--budget", f"{setup.size(2)}s"]
 
 
 def planted_bugs(setup: Setup) -> Iterator[Command]:

@@ -26,6 +26,7 @@ def failing_seeds(rcsim: str, bug: int, seeds: range) -> list[int]:
     with tempfile.TemporaryDirectory() as folder:
         out = Path(folder) / "sweep"
         options = ["--seed", str(seeds.start), "--seeds", str(len(seeds)), "--jobs", "1", "--out", str(out)]
+        options += ["--set", "version=redis-7.0"]
         environment = {**os.environ, "RCSIM_BUG": str(bug)}
         sweep = subprocess.run([rcsim, "explore", *options], env=environment, capture_output=True, check=False)
         if sweep.returncode == USAGE_ERROR:
