@@ -334,7 +334,7 @@ mod tests {
     #[test]
     fn only_a_report_that_is_not_confidential_is_pointed_to() {
         let has_script = |name| describe(name).expect(name).contains("reproduce-bug.sh");
-        assert_eq!(["tied-sort", "X-50", "cycle-hang"].map(has_script), [true, true, false]);
+        assert_eq!(["tied-sort", "X-50", "X-63"].map(has_script), [true, true, false]);
     }
 
     #[test]

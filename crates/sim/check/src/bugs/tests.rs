@@ -119,7 +119,7 @@ fn a_recorded_crash_explains_only_its_own_cause_text_frames_and_releases() {
 #[test]
 fn only_a_crash_hang_or_leak_that_upstream_does_not_know_is_confidential() {
     let is_confidential = |id| bug(id).and_then(|it| it.report.as_ref()).expect(id).is_confidential();
-    assert_eq!(["X-30", "cycle-hang", "data-in-address"].map(is_confidential), [true; 3]);
+    assert_eq!(["X-31", "X-63", "failed-fork"].map(is_confidential), [true; 3]);
     assert_eq!(["X-50", "replica-with-slot", "tied-sort"].map(is_confidential), [false; 3]);
 }
 
