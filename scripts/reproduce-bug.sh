@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Reproduces a bug of upstream/README.md on real servers in real time, without rcsim.
+# Reproduces a known bug of Redis or Valkey on real servers in real time, without rcsim.
 #
 #   scripts/reproduce-bug.sh BUG PATH/valkey-server
 #   scripts/reproduce-bug.sh data-in-address PATH/valkey-server PATH/redis-server

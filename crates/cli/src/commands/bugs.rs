@@ -189,7 +189,9 @@ fn explain_handling(bug: &Bug, line: &mut dyn FnMut(&str, &str)) {
         line("Steps and cause:", "withheld until the server's maintainers have been told");
     } else if let Some(report) = &bug.report {
         line("Script:", &format!("scripts/reproduce-bug.sh --print {}", report.name));
-        line("Steps and cause:", &format!("upstream/{}.md", report.name));
+        if !report.state.is_settled() {
+            line("Steps and cause:", &format!("upstream/{}.md", report.name));
+        }
     }
     if bug.is_weakness() {
         line("More:", &format!("docs/catalogue/known-weaknesses.md, W-{}", bug.id));

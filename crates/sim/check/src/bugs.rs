@@ -81,7 +81,8 @@ pub struct Avoidance {
     pub commands: Vec<&'static str>,
 }
 
-/// The facts of a report in the repository's folder `upstream`.
+/// The facts of a report. Its file is in the repository's folder `upstream` until the bug is
+/// [settled](UpstreamState::is_settled); its script stays.
 #[derive(Debug, PartialEq, Eq)]
 pub struct BugReport {
     /// The name of its file, and of its case in `scripts/reproduce-bug.sh`.

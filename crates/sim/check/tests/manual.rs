@@ -43,9 +43,17 @@ fn the_pages_have_what_the_records_say() {
 }
 
 #[test]
+fn a_settled_bug_has_no_report() {
+    for report in bugs().filter_map(|bug| bug.report.as_ref()).filter(|it| it.state.is_settled()) {
+        let file = format!("upstream/{}.md", report.name);
+        assert!(!path(&file).exists(), "delete {file}: its bug needs no report any more");
+    }
+}
+
+#[test]
 fn every_report_has_a_script_and_every_avoided_bug_a_rule() {
     let [scripts, generator] = ["scripts/reproduce-bug", "crates/sim/runner/src"].map(|it| read(&path(it)));
-    for (_, BugReport { name, .. }) in reports() {
+    for BugReport { name, .. } in bugs().filter_map(|bug| bug.report.as_ref()) {
         assert!(scripts.contains(&format!("\n  {name})\n")), "scripts/reproduce-bug has no case {name}");
     }
     for bug in bugs().filter(|bug| bug.avoidance.as_ref().is_some_and(|it| it.commands.is_empty())) {
@@ -74,9 +82,8 @@ fn part(name: &str) -> String {
         return releases(rcsim_check::bug(id).expect(id));
     }
     match name {
-        "private" => report_table("Report to | Kind | Needs", Urgency::Private),
-        "next" => report_table("Report to | Kind | Needs", Urgency::Next),
-        "settled" => report_table("Project | Kind | Upstream", Urgency::Settled),
+        "private" => report_table(Urgency::Private),
+        "next" => report_table(Urgency::Next),
         "virtual time" => table(
             "Effect | Scenario for `rcsim run SCENARIO --server PATH`",
             bugs().filter_map(unscripted_row),
@@ -89,19 +96,19 @@ fn part(name: &str) -> String {
 enum Urgency {
     Private,
     Next,
-    Settled,
 }
 
 fn urgency(report: &BugReport) -> Urgency {
     match report.harm {
-        _ if report.state.is_settled() => Urgency::Settled,
         Harm::Other => Urgency::Next,
         Harm::Leak | Harm::Hang | Harm::Crash => Urgency::Private,
     }
 }
 
+/// The bugs that are still to be reported. Only these have a file in `upstream`.
 fn reports() -> impl Iterator<Item = (&'static Bug, &'static BugReport)> {
     let mut reports = Vec::from_iter(bugs().filter_map(|bug| Some((bug, bug.report.as_ref()?))));
+    reports.retain(|(_, report)| !report.state.is_settled());
     reports.sort_by_key(|(bug, report)| (urgency(report), report.harm, bug.effect));
     reports.into_iter()
 }
@@ -111,17 +118,12 @@ fn table(columns: &str, rows: impl Iterator<Item = String>) -> String {
     format!("| Bug | {columns} |\n|---|{line}\n| {} |", Vec::from_iter(rows).join(" |\n| "))
 }
 
-fn report_table(columns: &str, wanted: Urgency) -> String {
+fn report_table(wanted: Urgency) -> String {
     let rows = reports().filter(|(_, report)| urgency(report) == wanted).map(|(bug, report)| {
-        let last = if report.state.is_settled() { report.state.word() } else { report.needs };
-        format!(
-            "[{0}]({0}.md) | {1} | {2} | {last}",
-            report.name,
-            report.project,
-            bug.effect.unwrap_or_default()
-        )
+        let BugReport { name, project, needs, .. } = report;
+        format!("[{name}]({name}.md) | {project} | {} | {needs}", bug.effect.unwrap_or_default())
     });
-    table(columns, rows)
+    table("Report to | Kind | Needs", rows)
 }
 
 fn unscripted_row(bug: &Bug) -> Option<String> {
