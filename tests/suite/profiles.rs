@@ -12,7 +12,8 @@ use crate::repository::read;
 
 const MEASURED: &str = "tests/data/reference/client_libraries.csv";
 /// The profiles and faults that miss the limits; `scripts/measure-trust.py RCSIM profiles` prints their figures.
-const MISSES: [(&str, &str); 2] = [("jedis", "partition"), ("jedis", "power loss")];
+const MISSES: [(&str, &str); 3] =
+    [("go-redis", "power loss"), ("jedis", "partition"), ("jedis", "power loss")];
 
 /// The profile, the fault, the rate and the node timeout in seconds.
 type Case<'a> = [&'a str; 4];
@@ -92,6 +93,18 @@ fn a_profile_is_called_uncompared_exactly_if_it_has_no_figures() {
         let faults = cases.keys().filter(|case| case[0] == *name).count();
         assert_eq!(faults, if profile.is_uncompared() { 0 } else { 5 }, "{name}");
     }
+}
+
+/// A third of 20 requests a second are for the silent master, and each tries for 24 s. Five dials take 25 s, so go-redis
+/// has a new map in time for all but those of the first seconds, or 25 s later if it asks the silent master first.
+/// go-redis 9.23 waits for the refresh after 60 s.
+#[test]
+fn go_redis_leaves_a_silent_master_when_a_request_has_used_up_its_dials() {
+    let trial: Value =
+        serde_json::from_str(&read("scripts/compare-profiles/trial.json")).expect("it is JSON");
+    let not_served = |profile| simulated(&trial, [profile, "power loss", "20", "8"], 101)[0];
+    let counts = ["go-redis", "go-redis@9.23"].map(not_served);
+    assert!((10.0..250.0).contains(&counts[0]) && (280.0..450.0).contains(&counts[1]), "{counts:?}");
 }
 
 #[test]

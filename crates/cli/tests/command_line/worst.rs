@@ -267,9 +267,9 @@ fn a_client_that_misses_a_moved_node_has_that_restart() {
     let timeline = json!([{ "at": "10s", "stop": "n1" }, { "at": "12s", "restart": "n1", "address": "new" }]);
     let moved = json!({
         "name": "x", "cluster": { "settings": { "cluster-node-timeout": "5s", "appendonly": "yes" } },
-        "clients": [{ "name": "app", "rate": "20/s", "profile": "go-redis" }], "timeline": timeline, "until": "30s",
+        "clients": [{ "name": "app", "rate": "20/s", "profile": "go-redis@9.23" }], "timeline": timeline, "until": "30s",
     });
-    assert_begins_with(&moved, &[], &["address new", "profile go-redis", "connection refused"]);
+    assert_begins_with(&moved, &[], &["address new", "profile go-redis@9.23", "connection refused"]);
 }
 
 #[test]

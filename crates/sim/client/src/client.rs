@@ -352,6 +352,10 @@ impl Client {
     ) {
         let Some(attempt) = self.attempts.get_mut(ticket) else { return };
         attempt.begin(peer, is_asking);
+        if attempt.unreachable == Some(peer.address) {
+            let why = attempt.waits_for().why;
+            return self.not_answered(Request::Operation(ticket), Setback::Broken, &why, turn);
+        }
         self.submit(Request::Operation(ticket), peer, turn);
     }
 

@@ -188,7 +188,8 @@ impl Situation<'_> {
         }
     }
 
-    /// Only a node that replies can cause a refresh, so a dead master stays in the map until the periodic one.
+    /// A broken connection causes no refresh. Since 9.24 the failure of an operation's last dial does, which
+    /// [`Redials::reroutes`](crate::policy::Redials::reroutes) selects.
     fn as_go_redis(&mut self) -> Reaction {
         match self.setback {
             Setback::Moved | Setback::Ask => self.redirect_as_attempt().with(MapUse::Refresh),

@@ -148,6 +148,9 @@ pub struct Redials {
     pub pause_ns: u64,
     /// The pause between the dials that test a node which was given up, in ns.
     pub probe_pause_ns: u64,
+    /// Whether an operation that has used up its dials refreshes the slot map, and does not dial that node again.
+    /// Otherwise each of its attempts has all the dials.
+    pub reroutes: bool,
 }
 
 /// The end of the connections to a node that has left the slot map.
@@ -235,13 +238,19 @@ impl Policy {
         self.expiry.filter(|expiry| expiry.includes_sent).map_or(self.timeout_ns, |expiry| expiry.after_ns)
     }
 
-    /// Whether a node that refuses connections makes the client refresh its slot map.
+    /// Whether the client keeps refreshing its slot map for as long as a node refuses connections.
     pub fn refreshes_on_error(&self) -> bool {
         match self.library {
             Library::RedisCli | Library::GoRedis => false,
             Library::Lettuce => self.moved != Moved::Ignore,
             _ => true,
         }
+    }
+
+    /// Whether an operation that has used up its dials looks for another node in a new slot map.
+    pub(crate) fn reroutes_after_dials(&self) -> bool {
+        let Connections::Pooled(limits) = self.connections else { return false };
+        limits.redials.is_some_and(|redials| redials.reroutes)
     }
 
     /// Whether an operation waits for the node to which it was routed first, instead of being routed again.

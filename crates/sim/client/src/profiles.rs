@@ -28,7 +28,7 @@ pub fn profile(name: &str) -> Option<&'static Profile> {
     PROFILES.iter().find(|profile| profile.name == name)
 }
 
-static PROFILES: [Profile; 13] = [
+static PROFILES: [Profile; 14] = [
     Profile { name: "plain", policy: PLAIN },
     Profile { name: "redis-cli", policy: REDIS_CLI },
     Profile { name: "redis-py", policy: REDIS_PY },
@@ -42,6 +42,7 @@ static PROFILES: [Profile; 13] = [
     Profile { name: "lettuce@6", policy: LETTUCE_6 },
     Profile { name: "redis-py@7", policy: REDIS_PY_7 },
     Profile { name: "go-redis@9.21", policy: GO_REDIS_9_21 },
+    Profile { name: "go-redis@9.23", policy: GO_REDIS_9_23 },
 ];
 
 const MS: u64 = 1_000_000;
@@ -118,7 +119,7 @@ const REDIS_PY_7: Policy = Policy {
     ..REDIS_PY
 };
 
-/// Jedis 7.5, class `RedisClusterClient`.
+/// Jedis 8.1, class `RedisClusterClient`.
 const JEDIS: Policy = Policy {
     library: Library::Jedis,
     moved: Moved::Refresh,
@@ -130,6 +131,7 @@ const JEDIS: Policy = Policy {
     connect_timeout_ns: 2 * SECOND,
     timeout_ns: 2 * SECOND,
     resends_writes: true,
+    auth_command: AuthCommand::Hello,
     ..PLAIN
 };
 
@@ -168,14 +170,14 @@ const LETTUCE_6: Policy = Policy {
     ..LETTUCE
 };
 
-/// go-redis has five connections for each core, and the profile assumes two cores.
-const GO_REDIS_POOL: PoolLimits = PoolLimits {
-    size: 10,
-    wait_ns: Some(6 * SECOND),
-    redials: Some(Redials { dials: 5, pause_ns: 100 * MS, probe_pause_ns: SECOND }),
-};
+const GO_REDIS_REDIALS: Redials =
+    Redials { dials: 5, pause_ns: 100 * MS, probe_pause_ns: SECOND, reroutes: true };
 
-/// go-redis 9.22, type `ClusterClient`.
+/// go-redis has five connections for each core, and the profile assumes two cores.
+const GO_REDIS_POOL: PoolLimits =
+    PoolLimits { size: 10, wait_ns: Some(6 * SECOND), redials: Some(GO_REDIS_REDIALS) };
+
+/// go-redis 9.24, type `ClusterClient`.
 const GO_REDIS: Policy = Policy {
     library: Library::GoRedis,
     moved: Moved::Refresh,
@@ -192,10 +194,16 @@ const GO_REDIS: Policy = Policy {
     ..PLAIN
 };
 
+const GO_REDIS_9_23_POOL: PoolLimits =
+    PoolLimits { redials: Some(Redials { reroutes: false, ..GO_REDIS_REDIALS }), ..GO_REDIS_POOL };
+
+/// go-redis 9.22 and 9.23, in which a dead node never causes a refresh.
+const GO_REDIS_9_23: Policy = Policy { connections: Connections::Pooled(GO_REDIS_9_23_POOL), ..GO_REDIS };
+
 /// go-redis 9.21.
 const GO_REDIS_9_21: Policy = Policy {
     refresh_every_ns: Some(10 * SECOND),
-    connections: Connections::Pooled(PoolLimits { wait_ns: Some(4 * SECOND), ..GO_REDIS_POOL }),
+    connections: Connections::Pooled(PoolLimits { wait_ns: Some(4 * SECOND), ..GO_REDIS_9_23_POOL }),
     backoff: Backoff { first_ns: 16 * MS, longest_ns: 512 * MS, jitter: Jitter::Whole(8 * MS) },
     timeout_ns: 3 * SECOND,
     ..GO_REDIS

@@ -217,7 +217,7 @@ pub struct ClientValues {
     pub timeout_ns: Option<u64>,
     /// The most retries of one request.
     pub retries: u32,
-    /// Whether a failed request makes it refresh its slot map.
+    /// Whether it keeps refreshing its slot map for as long as a node refuses connections.
     pub refreshes_on_error: bool,
     /// Whether a request waits for the node to which it was routed first, and only a reconnect causes such a refresh.
     pub queues_per_node: bool,

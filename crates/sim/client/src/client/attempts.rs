@@ -45,6 +45,8 @@ pub(super) struct Attempt {
     pub(super) answered_by: Option<SocketAddr>,
     /// The connection to which it was sent last.
     pub(super) target: Option<ConnectionTarget>,
+    /// The node for which it has used up its dials, and which it does not dial again.
+    pub(super) unreachable: Option<SocketAddr>,
     /// Why the operation was last retried.
     pub(super) failure: Option<FailureReason>,
     /// Its setbacks so far.
@@ -69,6 +71,7 @@ impl Attempt {
             fsyncs: 0,
             answered_by: None,
             target: None,
+            unreachable: None,
             failure: None,
             tries: Tries::default(),
             may_have_effect: false,

@@ -81,8 +81,12 @@ impl Client {
         self.connection_ended(lost.peer, turn);
         let setback = if lost.is_removed { Setback::Removed } else { Setback::Broken };
         let why = lost.why.into();
+        let reroutes = lost.was_last_dial && self.setup.policy.reroutes_after_dials();
         for request in lost.requests {
             self.not_answered(request, setback, &why, turn);
+            if reroutes && let Request::Operation(ticket) = request {
+                self.reroute(ticket, lost.peer.address, turn.now_ns);
+            }
         }
     }
 
@@ -132,6 +136,15 @@ impl Client {
             Timer::Resume => self.resume(ticket, turn),
             Timer::Expire => self.expire(ticket, turn),
         }
+    }
+
+    /// Lets an operation that has used up its dials continue with a new map. One that has no attempt left has ended by
+    /// now, and causes no refresh.
+    fn reroute(&mut self, ticket: Ticket, unreachable: SocketAddr, now_ns: u64) {
+        let Some(attempt) = self.attempts.get_mut(ticket) else { return };
+        attempt.unreachable = Some(unreachable);
+        attempt.next.route = Route::ByMap;
+        self.refresh.want(now_ns);
     }
 
     fn moved(&mut self, slot: Slot, owner: SocketAddr, now_ns: u64) {

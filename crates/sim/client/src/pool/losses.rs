@@ -25,6 +25,8 @@ pub(crate) struct LostConnection {
     pub(crate) why: &'static str,
     /// Whether its node has left the slot map.
     pub(crate) is_removed: bool,
+    /// Whether it was the last of several dials for one request, all of which have failed.
+    pub(crate) was_last_dial: bool,
     /// Its requests, oldest first, apart from those that wait for its replacement.
     pub(crate) requests: Vec<Request>,
 }
@@ -55,6 +57,7 @@ impl Pool {
             None if lost.state == State::Open => "no answer in time",
             None => "no connection in time",
         };
+        let mut was_last_dial = false;
         if let Some(pause_ns) = self.pause_before_redial(&lost, draw) {
             let before = lost.outage.unwrap_or(Outage { failures: 0, why, refreshed_ns: now_ns });
             let index = self.add(lost.endpoint, now_ns + pause_ns);
@@ -66,8 +69,15 @@ impl Pool {
         } else if lost.outage.is_some() && lost.peer.lane == Lane::Pooled {
             let failed_dials = &mut self.endpoints[lost.endpoint].failed_dials;
             *failed_dials = Some((failed_dials.map_or(1, |(count, _)| count + 1), why));
+            was_last_dial = matches!(lost.state, State::Dialling(_));
         }
-        Some(LostConnection { peer: lost.peer, why, is_removed, requests: lost.into_requests() })
+        Some(LostConnection {
+            peer: lost.peer,
+            why,
+            is_removed,
+            was_last_dial,
+            requests: lost.into_requests(),
+        })
     }
 
     /// Removes a connection whose password was refused, without a replacement.

@@ -126,13 +126,13 @@ words! {
         RedisCli = "redis-cli",
         /// redis-py 8, class RedisCluster
         RedisPy = "redis-py",
-        /// Jedis 7, class RedisClusterClient
+        /// Jedis 8, class RedisClusterClient
         Jedis = "jedis",
         /// Lettuce 7 with its defaults, which include adaptive topology refresh
         Lettuce = "lettuce",
         /// Lettuce 7 with periodic topology refresh as well
         LettuceAdaptive = "lettuce-adaptive",
-        /// go-redis 9.22, type ClusterClient
+        /// go-redis 9.24, type ClusterClient
         GoRedis = "go-redis",
         /// ioredis 6, class Cluster
         IoRedis = "ioredis",
@@ -146,6 +146,8 @@ words! {
         RedisPy7 = "redis-py@7",
         /// go-redis 9.21
         GoRedis921 = "go-redis@9.21",
+        /// go-redis 9.22 and 9.23
+        GoRedis923 = "go-redis@9.23",
     }
 }
 

@@ -66,9 +66,32 @@ fn failed(why: &str) -> OperationOutcome {
     OperationOutcome::Failed(why.into())
 }
 
+/// Two seconds of an outage for go-redis, whose refresh asks node 1 first.
+fn outage_of_go_redis(map: &Reply) -> Outage {
+    let mut driver = dialling("go-redis");
+    driver.client.refresh.avoid(address(2));
+    outage(&mut driver, 2_000, map)
+}
+
 #[test]
-fn go_redis_dials_five_times_for_each_of_four_attempts_and_keeps_its_map_for_a_minute() {
-    let outage = outage(&mut dialling("go-redis"), 61_000, &all_slots(1));
+fn go_redis_finds_the_new_master_after_its_fifth_dial() {
+    let outage = outage_of_go_redis(&all_slots(1));
+    assert_eq!(outage.dials, [100, 200, 300, 400], "after the first");
+    assert_eq!(outage.maps, [400]);
+    assert_eq!(outage.ends, [(410, OperationOutcome::Written)]);
+}
+
+#[test]
+fn go_redis_spends_its_other_attempts_without_a_dial_if_the_new_map_names_the_same_node() {
+    let outage = outage_of_go_redis(&all_slots(2));
+    assert_eq!(outage.dials, [100, 200, 300, 400], "after the first");
+    assert_eq!(outage.maps, [400]);
+    assert_eq!(outage.ends, [(430, failed("connection refused"))]);
+}
+
+#[test]
+fn go_redis_9_23_dials_five_times_for_each_of_four_attempts_and_keeps_its_map_for_a_minute() {
+    let outage = outage(&mut dialling("go-redis@9.23"), 61_000, &all_slots(1));
     assert_eq!(outage.ends, [(1_630, failed("connection refused"))]);
     assert_eq!(outage.dials.iter().filter(|ms| **ms < 60_000).count(), 19, "after the first");
     assert!(matches!(outage.maps[..], [60_000..61_000]), "{outage:?}");

@@ -86,7 +86,7 @@ fn habits(client: &ClientValues) -> String {
     let refresh = match (client.refreshes_on_error, client.refresh_every_ns) {
         (false, None) => "; it refreshes its slot map neither after errors nor periodically".to_owned(),
         (false, Some(every_ns)) => {
-            format!("; it refreshes its slot map every {}, but not after errors", length(every_ns))
+            format!("; it refreshes its slot map every {}, but not after every error", length(every_ns))
         }
         _ if client.queues_per_node => {
             "; it keeps each request with its node, whatever the slot map says later".to_owned()
