@@ -4,7 +4,7 @@ r"""Compares the profiles of simulated clients with the libraries that they imit
 Each library runs inside the simulation, under a steady load and one of five faults. Its profile then gets the same
 load, fault and seeds. compare-profiles/README.md says how to get the libraries.
 
-    compare-profiles.py measure --rate 20 --node-timeout 5 --seeds 1 2 3 \
+    compare-profiles.py measure --rate 20 --node-timeout 5 --seeds 1 2 3 -- \
         'ioredis=node scripts/compare-profiles/load.cjs ioredis' > measured.csv
     compare-profiles.py table measured.csv
 """

@@ -13,7 +13,7 @@ use rcsim_formats::rdb;
 use rcsim_import::compose::{ComposeOptions, ComposeProject, Imported, Surroundings};
 use rcsim_import::fuzzer::{import_fuzzer, is_fuzzer_file};
 use rcsim_logs::{IncidentExplanation, LoggedIncident, Window};
-use rcsim_protocol::Version::{Redis8, Redis70, Valkey91};
+use rcsim_protocol::Version;
 use rcsim_protocol::bus::codec;
 use rcsim_protocol::resp::{CommandDecoder, CommandLimits, ReplyDecoder};
 use rcsim_protocol::{Registry, RespVersion};
@@ -118,7 +118,11 @@ pub fn rdb(bytes: &[u8]) {
     let mut payload = [bytes, &[10, 0]].concat();
     payload.extend(CRC.checksum(&payload).to_le_bytes());
     // A loaded set is a listpack until the node packs it by its settings, and 7.0 reads no such set.
-    for (server, reader) in [(Redis70, Redis8), (Redis8, Redis8), (Valkey91, Valkey91)] {
+    for (server, reader) in [
+        (Version::Redis70, Version::Redis8),
+        (Version::Redis8, Version::Redis8),
+        (Version::Valkey91, Version::Valkey91),
+    ] {
         let records = rdb::load(bytes, None, server).map(|loaded| loaded.records).unwrap_or_default();
         for value in records.into_iter().map(|record| record.value).chain(rdb::restore(&payload, server)) {
             rdb::restore(&rdb::dump(&value, false, server), reader).expect("a dump can be restored");

@@ -64,6 +64,7 @@ mod compatibility_0_7;
 mod compatibility_0_7_library;
 mod conformance;
 mod crash_walk;
+mod current_releases;
 mod determinism;
 mod doors;
 mod drawn;

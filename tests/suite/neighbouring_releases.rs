@@ -84,21 +84,20 @@ fn with_setting(version: &str, name: &str, value: &str, has_binaries: bool) -> R
 
 #[test]
 fn a_later_release_or_a_binary_may_have_a_setting_that_the_model_lacks() {
-    for (version, has_binaries, words) in [
-        ("valkey-9.2", false, "valkey-9.1 (the nearest model of valkey-9.2)"),
-        ("valkey-9.1", true, "valkey-9.1"),
-    ] {
+    for (version, has_binaries, words) in
+        [("valkey-9.3", false, "valkey-9.3 (on the model valkey-9.2)"), ("valkey-9.1", true, "valkey-9.1")]
+    {
         let scenario =
-            with_setting(version, "cluster-replica-priority", "5", has_binaries).expect("it is valid");
+            with_setting(version, "cluster-candidate-weight", "5", has_binaries).expect("it is valid");
         assert_eq!(
             scenario.cluster.settings,
-            [("binary:cluster-replica-priority".to_owned(), "5".to_owned())]
+            [("binary:cluster-candidate-weight".to_owned(), "5".to_owned())]
         );
         assert_eq!(parse(&scenario.to_json(), "saved.json"), scenario);
         let run = rcsim_runner::run(&scenario, &Options::seeded(1));
         assert_eq!((run.verdict, run.circumstances.versions.as_str()), (Verdict::Passed, words));
     }
-    assert!(with_setting("valkey-9.1", "cluster-replica-priority", "5", false).is_err());
+    assert!(with_setting("valkey-9.1", "cluster-candidate-weight", "5", false).is_err());
 }
 
 #[test]

@@ -7,8 +7,9 @@ use rcsim_protocol::Version;
 use rcsim_runner::Options;
 
 const OLD: [Version; 1] = [Version::Redis70];
-const REDIS: [Version; 4] = [Version::Redis70, Version::Redis72, Version::Redis74, Version::Redis8];
-const VALKEY: [Version; 3] = [Version::Valkey81, Version::Valkey90, Version::Valkey91];
+const REDIS: [Version; 5] =
+    [Version::Redis70, Version::Redis72, Version::Redis74, Version::Redis8, Version::Redis812];
+const VALKEY: [Version; 4] = [Version::Valkey81, Version::Valkey90, Version::Valkey91, Version::Valkey92];
 
 /// Runs a scenario with nodes of this version; `rest` is what the scenario says beside its cluster.
 fn run(version: Version, cluster: &str, rest: &str) -> Summary {
@@ -84,7 +85,7 @@ fn dv_40_a_replica_that_restarts_without_its_master_is_never_elected() {
 fn dv_57_select_is_refused_in_the_words_of_the_version() {
     for version in all() {
         let words = match version {
-            Version::Valkey90 | Version::Valkey91 => "ERR DB index is out of range",
+            Version::Valkey90 | Version::Valkey91 | Version::Valkey92 => "ERR DB index is out of range",
             _ => "ERR SELECT is not allowed in cluster mode",
         };
         let rest = format!(
@@ -222,7 +223,7 @@ fn dv_12_a_move_survives_failovers_of_both_ends_only_in_valkey() {
 #[test]
 fn dv_45_a_replica_leaves_its_master_since_valkey_9() {
     for version in all() {
-        let is_known = matches!(version, Version::Valkey90 | Version::Valkey91);
+        let is_known = matches!(version, Version::Valkey90 | Version::Valkey91 | Version::Valkey92);
         let refused = r#"{ "error": "ERR wrong number of arguments for 'cluster|replicate' command" }"#;
         let leave = ask("2s", "n4", "CLUSTER REPLICATE NO ONE", if is_known { OK } else { refused });
         let role = if is_known { r#""master""# } else { r#""replica", "of": "n1""# };
@@ -243,7 +244,7 @@ fn dv_50_a_master_of_valkey_9_hands_over_before_it_ends() {
                     { "lost-acknowledged-writes": 0 } ],
         "end": "until", "until": "7s""#;
     for version in all() {
-        let is_known = matches!(version, Version::Valkey90 | Version::Valkey91);
+        let is_known = matches!(version, Version::Valkey90 | Version::Valkey91 | Version::Valkey92);
         assert_eq!(holds(version, "", rest), is_known, "{version}");
     }
 }

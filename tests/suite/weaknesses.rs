@@ -33,7 +33,8 @@ fn moved_replica() -> String {
 
 #[test]
 fn the_same_finding_has_the_name_of_its_version() {
-    for version in versions::all() {
+    // Redis 8.12 does not elect that replica.
+    for version in versions::all().filter(|version| *version != Version::Redis812) {
         let expected = if version.family() == ServerFamily::Redis { "EL-03" } else { "X-25" };
         assert_eq!(names(&on(version, &moved_replica()), "S11"), [Some(expected)], "{version}");
     }

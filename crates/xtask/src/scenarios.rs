@@ -73,7 +73,7 @@ pub(crate) fn scenarios(arguments: &ScenariosArguments) -> Result<(), String> {
     let mut binaries = BTreeMap::new();
     for path in &arguments.server {
         let binary = rcsim_processes::open(path).map_err(|error| error.to_string())?;
-        binaries.insert(rcsim_runner::closest_version(&*binary), binary);
+        binaries.insert(rcsim_runner::closest_version(&*binary).model(), binary);
     }
     let is_wanted =
         |name: &String| arguments.names.is_empty() || arguments.names.iter().any(|it| name.contains(it));

@@ -208,8 +208,17 @@ fn comparison(
     for (mut values, (scenario, mut chosen)) in combinations.into_iter().zip(scenarios) {
         // A binary that no variant uses stays, and is refused.
         let own = Servers::versions_in(&scenario);
-        let is_for_others = |version| versions.contains(&version) && !own.contains(&version);
-        chosen.choices.retain(|it| !it.nodes.as_deref().and_then(Version::named).is_some_and(is_for_others));
+        let is_for_others = |version: Version| {
+            let serves = |all: &[Version]| all.iter().any(|it| version.covers(*it));
+            if versions.contains(&version) {
+                !own.contains(&version)
+            } else {
+                serves(&versions) && !serves(&own)
+            }
+        };
+        chosen.choices.retain(|it| {
+            !it.nodes.as_deref().and_then(Version::typed_or_stand_in).is_some_and(is_for_others)
+        });
         if chosen.choices.is_empty() {
             name_simulated_versions(&mut values);
         }
@@ -270,10 +279,11 @@ fn combinations(arguments: &CompareArguments) -> Result<Vec<Vec<(String, String)
     Ok(combinations)
 }
 
-/// A row must not carry the name of a release that was not simulated.
+/// A row must not carry the name of a release of which rcsim knows nothing.
 fn name_simulated_versions(values: &mut [(String, String)]) {
     for (_, value) in values.iter_mut().filter(|(path, _)| path.ends_with(".version")) {
-        if let Some(version) = Version::stand_in_for(value.trim_matches('"')) {
+        if let Some(version) = Version::without_own_model(value.trim_matches('"')).filter(|it| !it.is_known())
+        {
             version.name().clone_into(value);
         }
     }
@@ -299,7 +309,7 @@ fn warn_of_unfit_values(arguments: &CompareArguments, comparison: &Comparison, t
 
 /// Refuses the value `model` for nodes that a wider choice would give a binary, because the row would be named wrongly.
 fn check_model_is_used(values: &[(String, String)], chosen: &ServerArguments) -> Result<(), CommandError> {
-    let width = |choice: &ServerChoice| match choice.nodes.as_deref().map(Version::named) {
+    let width = |choice: &ServerChoice| match choice.nodes.as_deref().map(Version::typed_or_stand_in) {
         None => 2,
         Some(Some(_)) => 1,
         Some(None) => 0,

@@ -175,7 +175,7 @@ fn listed(catalogue: Catalogue, kind: &str, code: &str) -> Option<String> {
     let other_spelling = match catalogue {
         Catalogue::Faults => action_word(code),
         Catalogue::Invariants => invariant_with_part(code),
-        Catalogue::Versions => Version::typed(code).map(Version::name),
+        Catalogue::Versions => Version::typed_or_stand_in(code).map(Version::name),
         Catalogue::Settings => Settings::directive(&hyphenated).map(|directive| directive.name),
         _ => None,
     };

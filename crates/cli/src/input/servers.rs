@@ -58,7 +58,7 @@ impl OpenBinaries {
             servers = match choice.nodes.as_deref() {
                 None => servers.on_all_nodes(binary),
                 Some(name) if node_names.iter().any(|node| node == name) => servers.on_node(name, binary),
-                Some(name) => match Version::named(name) {
+                Some(name) => match Version::typed_or_stand_in(name) {
                     Some(version) => servers.on_version(version, binary),
                     None => return Err(unknown_nodes(name, &choice.path, &node_names)),
                 },

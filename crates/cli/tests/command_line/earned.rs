@@ -119,7 +119,9 @@ fn an_invariant_holds_only_for_what_it_has_examined() {
     };
     assert_eq!(outcomes(json!([]), &[]), [None, None, None, Some(6), None]);
     let crash = json!([{ "at": "2s", "crash": "n1" }]);
-    let waiting = ["--set", WRITER, "--set", "clients.app.wait.replicas=1", "--set", "version=redis-7.0"];
+    // The promoted replica has none of its own, so the client's WAIT keeps timing out.
+    let accept = r#"accept=["failing-client"]"#;
+    let waiting = ["--set", WRITER, "--set", "clients.app.wait.replicas=1", "--set", accept];
     assert_eq!(outcomes(crash, &waiting), [Some(2), Some(10), Some(10), Some(6), Some(1)]);
 }
 

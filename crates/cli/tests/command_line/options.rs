@@ -33,9 +33,9 @@ fn situations_are_listed_as_json() {
 fn a_release_without_a_model_runs_under_the_name_of_its_stand_in() {
     let folder = folder_with_scenario("stand-in");
     for line in ["run my.json --set version=", "compare my.json --seeds 1 -q --format json --vary version="] {
-        let ended = bash(&folder, &format!("rcsim {line}valkey-9.2"), 0);
-        assert!(ended.stderr.contains("no model of valkey-9.2: simulated nodes behave like Valkey 9.1.0"));
-        assert!(ended.stdout.contains("9.1"), "{}", ended.stdout);
+        let ended = bash(&folder, &format!("rcsim {line}valkey-9.3"), 0);
+        assert!(ended.stderr.contains("no model of valkey-9.3: simulated nodes behave like Valkey 9.2.2"));
+        assert!(ended.stdout.contains("9.2"), "{}", ended.stdout);
     }
 }
 
@@ -90,4 +90,12 @@ fn one_task_of_a_slurm_array_can_be_repeated_alone() {
         ! task 1 1 3 2 gaps"
     );
     bash(&folder_with_scenario("slurm"), script, 0);
+}
+
+#[test]
+fn a_setting_that_only_a_later_release_can_know_needs_no_prefix() {
+    let folder = folder_with_scenario("later-setting");
+    let ended = bash(&folder, "rcsim run my.json -q --set version=valkey-9.3 --set cluster-new-knob=5", 0);
+    assert!(ended.stderr.contains("rcsim does not know this \"cluster-new-knob\""), "{}", ended.stderr);
+    bash(&folder, "rcsim run my.json -q --set version=valkey-9.2 --set cluster-new-knob=5", 2);
 }

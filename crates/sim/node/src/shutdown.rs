@@ -57,7 +57,7 @@ impl Node {
             self.abort_shutdown(cx);
             return;
         }
-        self.server.request_failover_on_shutdown(&mut self.data, cx);
+        self.server.request_failover_on_shutdown(&self.cluster, &mut self.data, cx);
         if self.has(Change::ConfigIsSavedAtTheEnd) && self.settings.cluster_enabled {
             self.cluster.save_config(true, cx);
         }

@@ -134,6 +134,8 @@ pub enum Doubt {
     },
     /// The entry with this id changes the version of a node, and nobody has said which version the cluster begins with.
     UnknownOldVersion(String),
+    /// Nodes of other series meet this release, whose RDB version rcsim does not know.
+    UnknownFormat(rcsim_protocol::Version),
     /// No cluster was formed, or a program that had to form one is stuck.
     NoCluster,
     /// The faults have missed the user's programs.

@@ -141,11 +141,20 @@ pub enum CannotFailover {
     WaitingVotes,
     /// `cluster-replica-no-failover` forbids it (EL-2).
     NoFailover,
+    /// Its offset is 0, and `cluster-replica-no-failover` is `if-empty` (DV-139).
+    NoData,
+    /// So many voters have refused that the attempt cannot succeed (DV-137).
+    Refused,
     /// Its master has no slots (EL-2).
     MasterWithoutSlots,
 }
 
 impl CannotFailover {
+    /// Whether the replica has asked for votes, and has not got enough.
+    pub fn is_lost_election(self) -> bool {
+        matches!(self, CannotFailover::Expired | CannotFailover::Refused)
+    }
+
     /// Whether the replica only has to wait.
     pub fn is_waiting(self) -> bool {
         matches!(self, CannotFailover::WaitingDelay | CannotFailover::WaitingVotes)

@@ -196,7 +196,7 @@ pub trait NodeView {
     fn settings(&self) -> &Settings;
     /// The version of its server.
     fn version(&self) -> Version {
-        Version::BASELINE
+        rcsim_protocol::version::BASELINE
     }
     /// The release series of its server. That of a server binary may lack changes of the closest version.
     fn series(&self) -> Series {

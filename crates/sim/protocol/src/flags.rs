@@ -39,6 +39,8 @@ impl NodeFlags {
     pub const LIGHT_MODULE: NodeFlags = NodeFlags(4096);
     /// A replica that has marked its master as FAIL (DV-18).
     pub const MASTER_FAILED: NodeFlags = NodeFlags(8192);
+    /// The node understands FAILOVER_AUTH_NACK (DV-137).
+    pub const HEARS_REFUSALS: NodeFlags = NodeFlags(16384);
 
     /// In the order in which they are printed (rule FL-11).
     const PRINTED: [(NodeFlags, &'static str); 8] = [

@@ -30,7 +30,7 @@ use std::sync::LazyLock;
 pub use crate::version::release::{Release, Releases};
 pub use choice::{
     Allowance, AppendFsync, ConfigSaveBehavior, DisklessLoad, EndpointType, LogLevel, MaxmemoryPolicy,
-    PubsubDefault,
+    NoFailover, PubsubDefault,
 };
 pub use directive::{Changeable, Directive, DirectiveEffect, Unit};
 pub use event_classes::EventClasses;
@@ -139,6 +139,9 @@ impl fmt::Display for SettingError {
 /// keep the original value (CF-19).
 pub const SMALLEST_BACKLOG: u64 = 16 * 1024;
 
+/// The setting that keeps a server from opening a cluster bus without TLS (DV-55).
+pub const BUS_PROTECTION: &str = "cluster-bus-port-protected-mode";
+
 /// The distance from the client port to the bus port (CF-4).
 pub const BUS_PORT_DISTANCE: u16 = 10_000;
 
@@ -162,6 +165,11 @@ impl Settings {
         (self.port == self.cluster_port).then_some("\"port\" and \"cluster-port\" are equal")
     }
 
+    /// Whether a server with these settings refuses to start, because its cluster bus has no TLS (DV-55).
+    pub fn refuses_plain_bus(&self) -> bool {
+        !self.tls_cluster && self.get(BUS_PROTECTION).is_some_and(|value| value == "yes")
+    }
+
     /// How long a node may be silent before it is pinged, in ms: `cluster-ping-interval`, or half of the node timeout
     /// (CR-6.3, DV-26).
     pub fn ping_interval(&self) -> i64 {
@@ -174,10 +182,9 @@ impl Settings {
     /// The defaults of a version.
     pub fn of(version: Version) -> Settings {
         // Sweeps start millions of nodes, and a clone is cheaper than parsing all defaults.
-        static DEFAULTS: LazyLock<Vec<Settings>> = LazyLock::new(|| {
-            Version::ALL.iter().map(|(version, ..)| Settings::of_release(Release::of(*version))).collect()
-        });
-        DEFAULTS[version as usize].clone()
+        static DEFAULTS: LazyLock<Vec<Settings>> =
+            LazyLock::new(|| Releases::ALL.iter().map(Settings::of_release).collect());
+        DEFAULTS[Release::of(version) as usize].clone()
     }
 
     /// The defaults of a release (DV-76).

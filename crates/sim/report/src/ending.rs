@@ -293,10 +293,9 @@ impl Teller<'_> {
         };
         let names = shortened_list(clients.iter().map(name).collect());
         Some(match clients.iter().map(|client| client.age_ns).min().filter(|age_ns| *age_ns > PRESENT_NS) {
-            Some(age_ns) => format!(
-                "the latest requests of {names} for some slots failed, {} before the end{reason}",
-                rounded(age_ns)
-            ),
+            Some(age_ns) => {
+                format!("requests of {names} last failed {} before the end{reason}", rounded(age_ns))
+            }
             None => format!("requests of {names} still fail{reason}"),
         })
     }

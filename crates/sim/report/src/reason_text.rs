@@ -117,6 +117,8 @@ pub fn cannot_failover(why: CannotFailover) -> String {
         CannotFailover::Expired => "it did not get a majority of the votes in time".to_owned(),
         CannotFailover::WaitingVotes => "it has no majority yet".to_owned(),
         CannotFailover::NoFailover => "cluster-replica-no-failover forbids it".to_owned(),
+        CannotFailover::NoData => "it has no data, and cluster-replica-no-failover is if-empty".to_owned(),
+        CannotFailover::Refused => "voters have refused, and too few are left for a majority".to_owned(),
         CannotFailover::MasterWithoutSlots => "in its view, its master has no slots".to_owned(),
     }
 }

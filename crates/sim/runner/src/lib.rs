@@ -90,7 +90,7 @@ pub use run::{
 };
 pub use snapshots::{snapshot_at, snapshot_at_with_servers};
 pub use steered_run::SteeredRun;
-pub use verdict::{Excuse, excuse, require_judged};
+pub use verdict::{Excuse, excuse, mark_failed_assertion, require_judged, withdraw_verdict};
 
 /// The names of events, findings and known weaknesses that a scenario may use.
 pub fn vocabulary() -> rcsim_scenario::Vocabulary<'static> {

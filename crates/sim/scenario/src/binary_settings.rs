@@ -3,7 +3,7 @@
 //! They stand among the other settings with the prefix `binary:`. The reader adds that prefix to an unknown setting if
 //! a binary runs, or if the scenario names a release that may have it, so that a saved scenario opens anywhere.
 
-use rcsim_protocol::settings::DirectiveEffect;
+use rcsim_protocol::settings::{DirectiveEffect, Releases};
 use rcsim_protocol::{Settings, Version};
 
 use crate::diagnostic::Diagnostics;
@@ -87,7 +87,13 @@ fn mark_setting(field: &mut Field, version: &str, has_binaries: bool, diagnostic
         None => !is_free(&field.key) && may_be_new_setting(&field.key),
         // A value that the model would have to act on stays an error, because a run without it would mislead.
         Some(directive) => {
-            directive.effect != DirectiveEffect::Live && settings::value(field, directive).is_err()
+            // A patch release can get the setting of a later series.
+            let is_backported = || {
+                let own = Version::without_own_model(version).map(Releases::of);
+                own.is_some_and(|own| own.iter().all(|release| !directive.releases.contains(release)))
+            };
+            directive.effect != DirectiveEffect::Live
+                && (settings::value(field, directive).is_err() || is_backported())
         }
     };
     if !may_know_more || !is_new() {

@@ -109,8 +109,9 @@ codes! {
         "A number without a unit counts as in redis.conf: `cluster-node-timeout` in milliseconds, \
          `repl-timeout` in seconds, `maxmemory` in bytes. The run uses the value as it is.";
     STAND_IN = "RC0506", "a release that is not simulated",
-        "The nearest simulated version runs in its place, and the report names that version. It may \
-         have other commands and other bugs. `--server PATH` runs the binary of the release itself.";
+        "The nearest model runs in its place, with the RDB version, the settings and the fixes that rcsim \
+         knows of the release. It may have other commands and other bugs. `--server PATH` runs the binary \
+         of the release itself.";
     NOT_YAML = "RC0601", "not YAML",
         "Compose files and valkey-fuzzer files must be valid YAML. Anchors, aliases and merges are \
          supported. Only compose files may have several documents and the tags !reset and !override.";

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use rcsim_protocol::{Gather, Version};
+use rcsim_protocol::Gather;
 
 use crate::model::{
     Action, ActionKind, Argument, Entry, Origin, Pacing, PartOf, ROLLOUT, Scenario, Session, StepKind,
@@ -160,6 +160,6 @@ pub(crate) fn keep_old_version(root: &mut TreeNode) {
         fields.push(Field { key: "cluster".to_owned(), key_place: place, value });
     }
     for cluster in fields.iter_mut().filter(|it| it.key == "cluster" && it.value.get("version").is_none()) {
-        cluster.value = cluster.value.with("version", Version::BASELINE.name());
+        cluster.value = cluster.value.with("version", rcsim_protocol::version::BASELINE.name());
     }
 }

@@ -25,11 +25,17 @@ pub fn whole_path(typed: &str) -> String {
         path
     } else if Cluster::OBJECT.key(first).is_some() {
         format!("cluster.{rest}")
-    } else if Settings::directive(rest).is_some() {
+    } else if Settings::directive(rest).is_some() || may_be_unknown_setting(rest) {
         format!("cluster.settings.{rest}")
     } else {
         path
     }
+}
+
+/// Whether a name looks like the setting of a newer or patched server, and like no misspelt key of a scenario.
+fn may_be_unknown_setting(name: &str) -> bool {
+    let keys = SCENARIO.keys.iter().chain(Cluster::OBJECT.keys).map(|key| key.name);
+    name.contains('-') && crate::may_be_new_setting(name) && crate::suggest::nearest(name, keys).is_none()
 }
 
 /// The text of an option as a source that diagnostics can point into.

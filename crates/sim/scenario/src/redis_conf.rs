@@ -8,7 +8,7 @@ mod treatment;
 
 use std::path::Path;
 
-use rcsim_protocol::settings::Directive;
+use rcsim_protocol::settings::{BUS_PROTECTION, Directive};
 use rcsim_protocol::{Settings, Version};
 
 use crate::code;
@@ -47,6 +47,12 @@ pub(crate) fn apply(root: &mut TreeNode, files: Option<&dyn ScenarioFiles>, diag
         error.help("correct the file; if the servers get masterauth in another way, put \"masterauth\": \"\" into \"settings\"");
         return;
     }
+    if let Some(refusing) = version_that_refuses_the_bus(&file, root, version) {
+        let message = format!("{refusing} does not start with {path}, because its cluster bus has no TLS");
+        let error = diagnostics.error(code::BAD_CONF, key.place, message).at(&key.pointer);
+        error.help(format!("add \"{BUS_PROTECTION} no\" to the file; if the servers get it in another way, put it into \"settings\""));
+        return;
+    }
     let taken = choose(&mut file, root, version, path);
     for (message, help) in file.warnings {
         diagnostics.warning(code::NO_EFFECT, key.place, message).at(&key.pointer).help(help);
@@ -70,6 +76,21 @@ fn locks_replicas_out(file: &Configuration, cluster: &TreeNode) -> bool {
     let has_replicas = cluster.get("replicas").and_then(TreeNode::number).is_none_or(|count| count != "0");
     let is_overridden = ["masterauth", "primaryauth"].iter().any(|name| !texts_of(name, cluster).is_empty());
     requirepass != masterauth && has_replicas && !has_users && !is_overridden
+}
+
+/// A version of the scenario that would not start with the file. rcsim opens the bus of its own nodes, so the run would
+/// not show that.
+fn version_that_refuses_the_bus(file: &Configuration, root: &TreeNode, first: Version) -> Option<Version> {
+    if !texts_of(BUS_PROTECTION, root).is_empty() {
+        return None;
+    }
+    let is_stated = file.named.contains(BUS_PROTECTION);
+    let refuses = |version: &Version| match is_stated {
+        true => file.settings.refuses_plain_bus(),
+        false => !file.settings.tls_cluster && Settings::of(*version).refuses_plain_bus(),
+    };
+    let later = texts_of("version", root).into_iter().filter_map(Version::typed_or_stand_in);
+    [first].into_iter().chain(later).find(refuses)
 }
 
 /// Returns the settings to add, and warns of the others.

@@ -232,6 +232,9 @@ fn message_key(message: &Message) -> StateKey {
     own.extend([KeyPart::ConfigEpoch(*config_epoch), KeyPart::Slots(slots.runs())]);
     match &message.body {
         Body::AuthRequest | Body::AuthAck => {}
+        Body::AuthNack(refusal) => {
+            own.extend([refusal.epoch.0 as i64, refusal.reason.into()].map(KeyPart::Number))
+        }
         Body::Update(Update { node, config_epoch, slots }) => {
             own.extend([
                 KeyPart::Member(Some(*node)),

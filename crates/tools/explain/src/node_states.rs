@@ -283,7 +283,8 @@ impl NodeState {
             is_in_full_sync: node.is_in_full_sync(),
             has_slots: !me.slots.is_empty(),
             node_timeout_ms: settings.cluster_node_timeout.max(0).unsigned_abs(),
-            ids_break_ties: node.version().has(Change::SmallerIdBreaksTies),
+            ids_break_ties: node.version().has(Change::SmallerIdBreaksTies)
+                && node.settings().cluster_replica_priority == 0,
             version: node.version(),
             master_refusal: node.master_refusal().map(str::to_owned),
             requirepass: settings.requirepass.clone(),

@@ -35,7 +35,9 @@ fn the_search_finds_the_late_vote_and_the_unsaved_vote_and_complete_nodes_show_t
     let [oldest, newest] = Version::EXTREMES;
     for (version, crashes, expected) in [
         (oldest, 1, &["S1-as-X-20", "S2-as-X-20", "S4-as-X-13", "S5-as-X-20"][..]),
-        (newest, 0, &["S2-as-X-20", "S4-as-X-13"]),
+        (Version::Valkey91, 0, &["S2-as-X-20", "S4-as-X-13"]),
+        // A late vote no longer counts (DV-137).
+        (newest, 0, &["S2-as-X-20"]),
     ] {
         let mut check = small(version, &[]);
         check.setup.crashes = crashes;

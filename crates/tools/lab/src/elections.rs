@@ -96,7 +96,8 @@ impl Elections {
         match record.event {
             Event::ElectionScheduled { .. } => {
                 let Some(node) = world.node(place) else { return };
-                let ids_break_ties = node.version().has(Change::SmallerIdBreaksTies);
+                let ids_break_ties = node.version().has(Change::SmallerIdBreaksTies)
+                    && node.settings().cluster_replica_priority == 0;
                 let Some(candidacy) = Candidacy::of(record, world.id(node.me()), ids_break_ties) else {
                     return;
                 };

@@ -44,6 +44,7 @@ impl MessageHit {
         let name = match kind {
             MessageKind::AuthRequest => "vote request".to_owned(),
             MessageKind::AuthAck => "vote".to_owned(),
+            MessageKind::AuthNack => "refusal".to_owned(),
             other => format!("{} message", other.name().to_uppercase()),
         };
         let fate = if arrives_ns.is_some() { "delayed" } else { "dropped" };

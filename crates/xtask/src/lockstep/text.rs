@@ -73,8 +73,17 @@ fn heartbeat_lines(heartbeat: &Heartbeat, registry: &Registry) -> Vec<String> {
     lines
 }
 
-/// A reply as lines, in the form of RESP2; `None` if the reply depends on keys or socket buffers. The counters of sent bytes
-/// are left out, because the model counts a packet when it is queued and a server when it is written (DV-65).
+/// Parts of the names of the CLUSTER INFO fields that are not compared (DV-65). The model counts the bytes of a packet when it
+/// is queued, and a server when it is written. It does not have the other statistics.
+const UNCOMPARED_FIELDS: [&str; 5] = [
+    "_bytes_sent:",
+    "cluster_config_save_status:",
+    "cluster_config_last_save_time:",
+    "_links_established_",
+    "cluster_io_",
+];
+
+/// A reply as lines, in the form of RESP2; `None` if the reply depends on keys or socket buffers.
 pub(super) fn reply_lines(command: &Command, reply: &Reply) -> Option<Vec<String>> {
     if ["getkeysinslot", "countkeysinslot", "slot-stats", "links"].iter().any(|name| command.is(1, name)) {
         return None;
@@ -82,7 +91,8 @@ pub(super) fn reply_lines(command: &Command, reply: &Reply) -> Option<Vec<String
     Some(match reply.clone().as_received(RespVersion::Resp2) {
         Reply::Bulk(text) => {
             let text = String::from_utf8_lossy(&text);
-            text.lines().filter(|line| !line.contains("_bytes_sent:")).map(str::to_owned).collect()
+            let is_compared = |line: &&str| !UNCOMPARED_FIELDS.iter().any(|name| line.contains(name));
+            text.lines().filter(is_compared).map(str::to_owned).collect()
         }
         Reply::Array(items) => items.iter().map(|item| item.to_string().replace('\n', " ")).collect(),
         other => vec![other.to_string()],

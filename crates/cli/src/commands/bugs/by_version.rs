@@ -44,14 +44,15 @@ pub(super) fn left_with(
     let set: Vec<(&str, &str)> = set.iter().map(|(path, value)| (path.as_str(), value.as_str())).collect();
     let named = set.iter().rfind(|(path, _)| *path == VERSION_PATH);
     let version = named.and_then(|(_, name)| Version::typed_or_stand_in(name.trim_matches('"')));
-    if let Some(warning) = named.and_then(|(_, name)| Version::stand_in_warning(name.trim_matches('"'))) {
+    if let Some(warning) = version.and_then(Version::stand_in_warning) {
         terminal.warning(&warning);
     }
+    let name = version.map(|version| version.to_string());
     let mut sets = vec![set];
-    if let Some(version) = version
+    if let Some(name) = &name
         && sets[0].len() > 1
     {
-        sets.push(vec![(VERSION_PATH, version.name())]);
+        sets.push(vec![(VERSION_PATH, name)]);
     }
     let Some(shown) = run(&sets, terminal)? else { return interrupted(terminal) };
     let left = weaknesses().filter(|bug| shown.get(bug.id).is_some_and(|shown| is_left(bug, version, shown)));
@@ -135,7 +136,7 @@ fn version_table(shown: &ShownBugs) -> String {
     let mut rows: Vec<Vec<String>> = vec![head.map(str::to_owned).collect()];
     for bug in weaknesses() {
         let marks = Version::ALL.iter().map(|(version, ..)| {
-            mark(bug.presence_in(*version), shown.get(bug.id).is_some_and(|shown| shown[*version as usize]))
+            mark(bug.presence_in(*version), shown.get(bug.id).is_some_and(|shown| shown[version.index()]))
         });
         // What follows a colon is an explanation, which `rcsim lookup W-ID` has.
         let cured = bug.fix.split_once(':').map_or(bug.fix, |(version, _)| version);
@@ -210,9 +211,9 @@ mod tests {
 
     #[test]
     fn a_version_is_not_called_free_of_a_bug_because_one_run_does_not_show_it() {
-        let shown = ShownBugs::from([("X-13", vec![true, true, true, true, true, true, false])]);
+        let shown = ShownBugs::from([("X-13", vec![true, true, true, true, true, true, true, false, false])]);
         let text = version_table(&shown).split_whitespace().collect::<Vec<_>>().join(" ");
-        assert!(text.contains("X-13 yes yes yes yes yes yes yes* none"), "{text}");
+        assert!(text.contains("X-13 yes yes yes yes yes yes yes yes* – Valkey 9.2"), "{text}");
         let [late_vote, slotless] = ["X-13", "FD-01"].map(|id| rcsim_runner::bug(id).expect("a bug"));
         let latest = Some(Version::Valkey91);
         assert!(is_left(late_vote, latest, &[false]) && !is_left(slotless, latest, &[false]));
@@ -221,9 +222,10 @@ mod tests {
 
     #[test]
     fn each_weakness_has_a_row_with_its_cure_even_without_a_scenario() {
-        let shown = ShownBugs::from([("EL-07", vec![true, true, true, true, false, false, false])]);
+        let shown =
+            ShownBugs::from([("EL-07", vec![true, true, true, true, true, false, false, false, false])]);
         let text = version_table(&shown).split_whitespace().collect::<Vec<_>>().join(" ");
-        assert!(text.contains("EL-07 yes yes yes yes – – – Valkey 8.0"), "{text}");
+        assert!(text.contains("EL-07 yes yes yes yes yes – – – – Valkey 8.0"), "{text}");
         assert!(text.contains("X-2 yes*") && !text.contains("EL-01"), "{text}");
         let cured = object(rcsim_runner::bug("EL-01").expect("a bug"), &shown);
         assert!(cured["shown-in"] == json!([]) && cured["not-run"].is_string(), "{cured}");

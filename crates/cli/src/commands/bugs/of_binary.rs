@@ -92,7 +92,7 @@ fn prepare(
     if has_several_versions(&original) {
         return Err(format!("it needs two releases: run {name} with --server VERSION=PATH for each"));
     }
-    let with_version = vec![(VERSION_PATH.to_owned(), version.name().to_owned())];
+    let with_version = vec![(VERSION_PATH.to_owned(), version.to_string())];
     let set = [with_version.clone(), switch_rules_on(&original)].concat();
     let is_in_model = bug.is_in(version) || bug.presence() == Presence::No;
     let with_bug = if is_in_model { read(&with_version)? } else { original };

@@ -149,7 +149,7 @@ fn conditions_of_recorded_cluster(scenario: &Scenario) -> Vec<String> {
     let conditions = [
         cluster
             .assumes_version()
-            .then(|| format!("the cluster runs {}; if not, add --set version=…", cluster.version.name())),
+            .then(|| format!("the cluster runs {}; if not, add --set version=…", cluster.version)),
         (FaultTimes::of(scenario) == timeout).then(|| {
             let time = Span::from_millis(timeout.timeout_ms);
             format!("its node timeout is {time}; if not, add --set cluster-node-timeout=…")

@@ -1,6 +1,5 @@
 //! The servers of a search that has no file.
 
-use rcsim_protocol::Version;
 use serde_json::json;
 
 use super::standalone;
@@ -23,7 +22,7 @@ pub(super) fn source(arguments: &TestArguments, is_like_earlier_release: bool) -
         None => json!({}),
     };
     if is_like_earlier_release {
-        cluster["version"] = Version::BASELINE.name().into();
+        cluster["version"] = rcsim_protocol::version::BASELINE.name().into();
     }
     Some(ScenarioSource {
         name: "built in".to_owned(),

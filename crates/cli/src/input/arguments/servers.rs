@@ -104,7 +104,7 @@ impl ServerChoice {
     /// A spelling of a version that could be the name of a node stays as it is.
     fn of(nodes: Option<&str>, path: &str) -> ServerChoice {
         let name = |nodes: &str| match Version::typed_or_stand_in(nodes) {
-            Some(version) if !rcsim_scenario::is_name(nodes) => version.name().to_owned(),
+            Some(version) if !rcsim_scenario::is_name(nodes) => version.to_string(),
             _ => nodes.to_owned(),
         };
         ServerChoice { nodes: nodes.map(name), path: with_home(path.into()).to_string_lossy().into_owned() }

@@ -46,7 +46,8 @@ pub(super) fn event(name: &str) -> Result<String, String> {
 pub(super) fn version(name: &str) -> Result<(Version, Option<String>), String> {
     let known =
         || format!("the simulated versions are {}", alternatives(Version::ALL.iter().map(|row| row.1)));
-    Ok((Version::typed_or_stand_in(name).ok_or_else(known)?, Version::stand_in_warning(name)))
+    let version = Version::typed_or_stand_in(name).ok_or_else(known)?;
+    Ok((version, version.stand_in_warning()))
 }
 
 /// A finding such as `S11` or `L4 as EL-05`, with its codes in the case that reports use.

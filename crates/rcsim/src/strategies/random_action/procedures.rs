@@ -113,9 +113,7 @@ impl Fault {
         };
         let entry = format!(
             r#"{{ "at": "{}ms", "rollout": "all", "version": "{}", "order": "{order}", "ready": "healthy", "away": "{}ms" }}"#,
-            self.at_ms,
-            version.name(),
-            self.length_ms
+            self.at_ms, version, self.length_ms
         );
         layout::with_entry(&scenario, &entry).unwrap_or_else(|wrong| panic!("a case is not valid:\n{wrong}"))
     }

@@ -5,7 +5,7 @@
 use std::fmt;
 
 use rcsim_protocol::settings::Releases;
-use rcsim_protocol::{Series, SharedSort, Version};
+use rcsim_protocol::{Series, SharedSort};
 
 use super::Bug;
 
@@ -55,7 +55,7 @@ pub(super) struct Range {
 impl Bug {
     /// Whether Redis 7.0.15 has the bug. [`Presence::No`] means that no later release has it either.
     pub fn presence(&self) -> Presence {
-        match self.presence_in(Version::BASELINE) {
+        match self.presence_in(rcsim_protocol::version::BASELINE) {
             Presence::No if !self.affects.is_empty() => Presence::Later,
             presence => presence,
         }

@@ -1,7 +1,8 @@
 //! Reads roles from the view of a node, mainly its own.
 
 use rcsim_observe::{NodeView, PeerView};
-use rcsim_protocol::{NodeFlags, NodeIx};
+use rcsim_protocol::settings::NoFailover;
+use rcsim_protocol::{NodeFlags, NodeIx, Offset};
 
 /// Whether a node has the master flag. A damaged nodes.conf can give a node a master too, or neither.
 pub(crate) fn is_master(node: &dyn NodeView) -> bool {
@@ -27,4 +28,13 @@ pub(crate) fn is_replica(node: &dyn NodeView) -> bool {
 /// Whether an entry of a node table is a master with slots.
 pub(crate) fn is_master_with_slots(seen: &PeerView) -> bool {
     seen.flags.any(NodeFlags::MASTER) && !seen.slots.is_empty()
+}
+
+/// Whether `cluster-replica-no-failover` keeps a replica from starting an election now (EL-2, DV-139).
+pub(crate) fn is_told_not_to_elect(node: &dyn NodeView) -> bool {
+    match node.settings().cluster_replica_no_failover {
+        NoFailover::No => false,
+        NoFailover::Yes => true,
+        NoFailover::IfEmpty => node.announced_offset() == Offset::ZERO,
+    }
 }

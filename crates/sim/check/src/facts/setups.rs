@@ -15,7 +15,8 @@ struct NodeSetup {
     hz: i64,
     validity_factor: i64,
     migration_barrier: i64,
-    switches: [bool; 3],
+    switches: [bool; 2],
+    no_failover: rcsim_protocol::settings::NoFailover,
     drift_ppm: i32,
     is_misaddressed: bool,
 }
@@ -108,11 +109,8 @@ impl NodeSetup {
             hz: settings.hz.into(),
             validity_factor: settings.cluster_replica_validity_factor.into(),
             migration_barrier: settings.cluster_migration_barrier.into(),
-            switches: [
-                settings.cluster_replica_no_failover,
-                settings.cluster_allow_replica_migration,
-                settings.cluster_require_full_coverage,
-            ],
+            no_failover: settings.cluster_replica_no_failover,
+            switches: [settings.cluster_allow_replica_migration, settings.cluster_require_full_coverage],
             drift_ppm: world.clock_drift_ppm(place),
             is_misaddressed: announces_wrong_address || announces_closed_port,
         }

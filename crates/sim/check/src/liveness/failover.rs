@@ -10,7 +10,7 @@ use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, P
 use rcsim_protocol::{Epoch, NodeIx, Slot, SlotSet};
 
 use crate::facts::Facts;
-use crate::facts::own_role::{is_master, master_of};
+use crate::facts::own_role::{is_master, is_told_not_to_elect, master_of};
 use crate::facts::quorum::reaches_enough_voters;
 use crate::invariant::once::Once;
 use crate::invariant::{
@@ -301,7 +301,7 @@ fn untaken(master: NodeIx, epoch: Epoch, slots: &SlotSet, scene: Scene<'_>) -> S
 /// The running replicas of a master that may start an election.
 fn replicas(master: NodeIx, scene: Scene<'_>) -> impl Iterator<Item = (Place, &dyn NodeView)> {
     scene.all_running().filter(move |(_, node)| {
-        master_of(*node) == Some(master) && !is_master(*node) && !node.settings().cluster_replica_no_failover
+        master_of(*node) == Some(master) && !is_master(*node) && !is_told_not_to_elect(*node)
     })
 }
 

@@ -12,7 +12,7 @@ use rcsim_observe::{
 use rcsim_protocol::{NodeFlags, NodeIx};
 
 use crate::facts::Facts;
-use crate::facts::own_role::{is_master, master_of};
+use crate::facts::own_role::{is_master, is_told_not_to_elect, master_of};
 use crate::invariant::{
     Cost, Evidence, Examines, Findings, Invariant, InvariantInfo, Scene, Scope, Violation,
 };
@@ -53,7 +53,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
 
 const MANUAL: &str = "\
 A replica that has flagged its master FAIL asks for votes, unless that master has no slots, `cluster-replica-no-failover`
-is set, or its data may be [too old](../rules/10-election.md#EL-5). The limit is **2 s, plus 1 s for each replica of that
+forbids it, or its data may be [too old](../rules/10-election.md#EL-5). The limit is **2 s, plus 1 s for each replica of that
 master, plus 0.5 s for each master with slots**. It counts from the FAIL, or from the time at which the replica may retry
 an earlier election. Unlike [L4](#L4), this also holds while faults are active, as long as the replica itself runs freely.";
 
@@ -175,10 +175,7 @@ impl Wait {
 fn may_replace(node: &dyn NodeView, master: NodeIx) -> bool {
     let is_vacant =
         node.peer(master).is_some_and(|seen| seen.flags.any(NodeFlags::FAIL) && !seen.slots.is_empty());
-    is_vacant
-        && !is_master(node)
-        && master_of(node) == Some(master)
-        && !node.settings().cluster_replica_no_failover
+    is_vacant && !is_master(node) && master_of(node) == Some(master) && !is_told_not_to_elect(node)
 }
 
 #[cfg(test)]
@@ -210,6 +207,13 @@ mod tests {
     #[test]
     fn el_5_old_data_or_a_setting_is_a_reason() {
         assert_eq!(violations(|replica| replica.master_heard_ms = Some(-200_000), None), 0);
-        assert_eq!(violations(|replica| replica.settings.cluster_replica_no_failover = true, None), 0);
+        assert_eq!(
+            violations(
+                |replica| replica.settings.cluster_replica_no_failover =
+                    rcsim_protocol::settings::NoFailover::Yes,
+                None
+            ),
+            0
+        );
     }
 }

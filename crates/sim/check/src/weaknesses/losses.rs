@@ -1,6 +1,6 @@
 //! Explains lost writes (S10): the causes that Redis allows, and the weaknesses that lose writes without such a cause.
 
-use rcsim_observe::reason::BindCause;
+use rcsim_observe::reason::{BindCause, PromotionCause};
 use rcsim_observe::{Event, LossCause, Place, Record};
 use rcsim_protocol::Slot;
 
@@ -10,10 +10,11 @@ use crate::facts::slot_history::Move;
 use crate::facts::time_limits::WRITE_BACK_NS;
 use crate::ledger::LostWrite;
 
-/// An exemption for each cause, from the event that the ledger has found.
+/// An exemption for each cause, from the event that the ledger has found. The weakness before them looks like such a cause.
 macro_rules! detectors {
-    ([$($cause:ident),+], $($weakness:expr),+) => {
+    ($first:expr, [$($cause:ident),+], $($weakness:expr),+) => {
         &[
+            $first,
             $(exemption(LossCause::$cause.word(), &["S10"], LossCause::$cause.sentence(), |violation, _| {
                 allowed(violation, LossCause::$cause)
             }),)+
@@ -23,6 +24,13 @@ macro_rules! detectors {
 }
 
 pub(super) const DETECTORS: &[Detector] = detectors!(
+    weakness(
+        "X-75",
+        &["S10"],
+        "the write's master was replaced in an election that began more than two node timeouts after its FAIL, with a \
+         forced vote of a master that saw it as up",
+        retried_election,
+    ),
     [
         ReplicationWindow,
         IsolatedMaster,
@@ -85,6 +93,37 @@ fn allowed(violation: &Violation, cause: LossCause) -> Option<Mark> {
         Mark { has_cause: false, ..Mark::of(&effect) }
     });
     Some(mark.for_slot(violation.slot?))
+}
+
+fn retried_election(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    use LossCause::{IsolatedMaster, LastWords, ReplicationWindow, StaleSuccessor};
+    let LostWrite { loss, fate, .. } = violation.detail()?;
+    if !matches!(fate.cause, ReplicationWindow | IsolatedMaster | LastWords | StaleSuccessor) {
+        return None;
+    }
+    let mut past = scene.records_until(loss.owner, loss.noticed_ns);
+    let promotion = past.find(|it| matches!(it.event, Event::Promoted { .. }))?;
+    let Event::Promoted { cause: PromotionCause::Election, old_master: Some(master), epoch, .. } =
+        promotion.event
+    else {
+        return None;
+    };
+    let request = past.find(|it| matches!(it.event, Event::ElectionStarted { .. }))?;
+    let failure = past.find(
+        |it| matches!(it.event, Event::Fail { subject, .. } | Event::FailReceived { subject, .. } if subject == master),
+    )?;
+    let timeout_ns = scene
+        .world
+        .node(loss.owner)?
+        .settings()
+        .cluster_node_timeout
+        .unsigned_abs()
+        .saturating_mul(1_000_000);
+    let is_forced = |it: &Record| matches!(it.event, Event::VoteGranted { epoch: given, forced: true, master_failed: false, .. } if given == epoch);
+    let is_meant = scene.world.place_of(master) == loss.acknowledged_by
+        && (request.at_ns - failure.at_ns) / 2 > timeout_ns
+        && scene.facts.journal.since(request.at_ns).any(is_forced);
+    is_meant.then_some(Mark::of(request).for_slot(violation.slot?))
 }
 
 fn never_synced(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {

@@ -356,7 +356,9 @@ fn can_be_elected(place: Place, scene: Scene<'_>) -> bool {
     let refuses_election = refusal.is_some_and(|it| {
         matches!(
             it.event,
-            Event::CannotFailover { why: CannotFailover::DataAge { .. } | CannotFailover::NoFailover }
+            Event::CannotFailover {
+                why: CannotFailover::DataAge { .. } | CannotFailover::NoFailover | CannotFailover::NoData
+            }
         )
     });
     view.series().has(Change::SlotlessMasterReplaced)

@@ -457,7 +457,7 @@ mod tests {
                 ),
             }
             let atomic = parsed_by(*version, "--cluster reshard a:1 --cluster-use-atomic-slot-migration");
-            assert_eq!(atomic.is_ok(), *version == Version::Valkey91, "{version}");
+            assert_eq!(atomic.is_ok(), *version >= Version::Valkey91, "{version}");
             let alone = parsed_by(*version, "--cluster create a:1");
             assert_eq!(alone.is_ok(), ![Version::Redis70, Version::Redis72].contains(version), "{version}");
         }

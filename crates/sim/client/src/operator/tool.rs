@@ -129,7 +129,7 @@ impl Tool {
 
     /// The tool of Redis 5 and 6, as far as it creates a cluster differently.
     pub(crate) fn before_7_0() -> Tool {
-        Tool { completes_meet: false, ..Tool::of(Version::BASELINE) }
+        Tool { completes_meet: false, ..Tool::of(rcsim_protocol::version::BASELINE) }
     }
 
     /// The name that an option has in Redis.
@@ -166,7 +166,7 @@ mod tests {
         let named = |name, version| Tool::named(ServerFamily::of_tool(name), version).version;
         assert_eq!(named("redis-cli", Version::Valkey81), Version::Valkey81);
         assert_eq!(named("/usr/bin/valkey-cli", Version::Valkey81), Version::Valkey81);
-        assert_eq!(named("valkey-cli", Version::Redis8), Version::Valkey91);
+        assert_eq!(named("valkey-cli", Version::Redis8), Version::Valkey92);
         assert_eq!(named("PING", Version::Redis8), Version::Redis8);
     }
 }

@@ -118,7 +118,7 @@ pub(super) fn type_of(value: &Value, server: Version) -> u8 {
         },
         Value::SortedSet(set) if set.is_packed() => opcode::SORTED_SET_LISTPACK,
         Value::SortedSet(_) => opcode::SORTED_SET_2,
-        Value::Stream(_) if server.has(Change::StreamsHaveProducers) => opcode::STREAM_4,
+        Value::Stream(_) if stream::has_producers(server) => opcode::STREAM_4,
         Value::Stream(_) if server.has(Change::ConsumersAreActive) => opcode::STREAM_3,
         Value::Stream(_) => opcode::STREAM_2,
     }

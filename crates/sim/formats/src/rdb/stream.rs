@@ -24,6 +24,11 @@ fn raw_id(id: EntryId) -> [u8; 16] {
     (u128::from(id.ms) << 64 | u128::from(id.seq)).to_be_bytes()
 }
 
+/// Whether a server writes the producers of a stream. The releases of Redis 8 before RDB version 13 could not read them.
+pub(super) fn has_producers(server: Version) -> bool {
+    server.has(Change::StreamsHaveProducers) && server.reads_snapshots(13)
+}
+
 pub(super) fn write(writer: &mut RdbWriter, stream: &StreamValue) {
     writer.length(stream.nodes().len() as u64);
     for (id, node) in stream.nodes() {
@@ -49,7 +54,7 @@ pub(super) fn write(writer: &mut RdbWriter, stream: &StreamValue) {
         writer.string(name);
         write_group(writer, group);
     }
-    if writer.server.has(Change::StreamsHaveProducers) {
+    if has_producers(writer.server) {
         write_producers(writer, &stream.producers);
     }
 }
@@ -151,7 +156,7 @@ fn read_group(reader: &mut RdbReader<'_>, kind: u8, stream: &mut StreamValue) ->
     let name = reader.string()?;
     let last_id = read_id(reader)?;
     let entries_read = match kind {
-        opcode::STREAM => stream.entries_added_up_to(last_id, Version::BASELINE),
+        opcode::STREAM => stream.entries_added_up_to(last_id, rcsim_protocol::version::BASELINE),
         _ => Some(reader.length()?).filter(|read| *read != UNKNOWN),
     };
     if !stream.create_group(&name, last_id, entries_read) {

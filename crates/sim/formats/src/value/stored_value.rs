@@ -1,7 +1,7 @@
 //! Converts a value to the plain form in which the checkers compare memory and disk contents.
 
 use rcsim_observe::{StoredEntryId, StoredGroup, StoredStream, StoredValue};
-use rcsim_protocol::{Gather, Version};
+use rcsim_protocol::Gather;
 
 use super::{EntryId, StreamValue, Value};
 use crate::numbers::float_text;
@@ -16,7 +16,7 @@ impl From<&Value> for StoredValue {
                 fields.iter().map(|(field, value)| (field.to_vec(), value.to_vec())).collect(),
             ),
             Value::SortedSet(members) => {
-                let text = |score| float_text(score, Version::BASELINE).into_bytes();
+                let text = |score| float_text(score, rcsim_protocol::version::BASELINE).into_bytes();
                 StoredValue::SortedSet(
                     members.iter().map(|(member, score)| (member.to_vec(), text(score))).collect(),
                 )

@@ -172,6 +172,10 @@ impl Elections {
             }
             Statement::CannotFailover(why) => self.emit_obstacle(why, sink),
             Statement::ElectionReset => self.is_campaigning = false,
+            Statement::ElectionRefused => {
+                self.is_campaigning = false;
+                self.emit_obstacle(CannotFailover::Refused, sink);
+            }
             Statement::DataTooOld => self.next_check_ms = Some(evidence.now_ms),
             Statement::ElectionStarted(epoch) => self.start(epoch, is_manual, evidence.now_ms, sink),
             Statement::ElectionWon => self.emit_win(evidence, sink),
@@ -213,7 +217,8 @@ impl Elections {
         let from = vote.sender();
         let voter_epoch = vote.message.header.current_epoch;
         let Some(candidacy) = &mut self.candidacy else { return };
-        if voter_epoch >= candidacy.epoch && evidence.was_or_is(from, Entry::is_voter) {
+        let is_early = evidence.has(Change::VotesCountOnce) && !candidacy.asked;
+        if !is_early && voter_epoch >= candidacy.epoch && evidence.was_or_is(from, Entry::is_voter) {
             candidacy.votes += 1;
             sink.emit(Event::VoteReceived { from, votes: candidacy.votes, epoch: candidacy.epoch });
         }

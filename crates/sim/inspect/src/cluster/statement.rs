@@ -58,6 +58,8 @@ pub(super) enum Statement {
     ElectionDueNow,
     /// The replica gives up its election, and may schedule the next one at once (DV-19).
     ElectionReset,
+    /// The replica does that because too many voters have refused (DV-137).
+    ElectionRefused,
     ElectionStarted(Epoch),
     ElectionWon,
     /// The epoch is the voter's `currentEpoch`.
@@ -109,6 +111,8 @@ const PATTERNS: &[(&str, Reader)] = &[
 
     (message::DATA_TOO_OLD, |_, _| Some(S::DataTooOld)),
     ("Currently unable to failover: Waiting the delay", |_, _| Some(S::CannotFailover(CannotFailover::WaitingDelay))),
+    ("Currently unable to failover: Replication offset is 0", |_, _| Some(S::CannotFailover(CannotFailover::NoData))),
+    ("Failover election for epoch {}cannot reach quorum", |_, _| Some(S::ElectionRefused)),
     (message::WAITING_FOR_VOTES, |_, _| Some(S::CannotFailover(CannotFailover::WaitingVotes))),
     (message::ELECTION_EXPIRED, |_, _| Some(S::CannotFailover(CannotFailover::Expired))),
     (message::ELECTION_DELAYED_FOR, |[delay, rank, offset], _| Some(S::ElectionScheduled { delay_ms: signed(delay)?, rank: count(rank)?, offset: Offset(signed(offset)?) })),

@@ -45,7 +45,7 @@ impl Node {
         node.cluster.add_members_of_running_cluster(&table, current_epoch, offset, cx);
         node.cluster.apply_configured_no_failover();
         node.cluster.shuffle(cx.chance);
-        if node.cluster.takes_part_in_replication(me) {
+        if node.cluster.view().takes_part_in_replication(me) {
             // A random phase keeps the replication pings of different nodes apart.
             let loops = u64::from(cx.chance.below(CRON_PHASES));
             node.data.start_at_replication_offset(replication_id, offset, loops, cx.clock);

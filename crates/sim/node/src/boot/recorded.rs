@@ -31,7 +31,7 @@ impl Node {
         node.cluster.apply_configured_no_failover();
         node.cluster.shuffle(cx.chance);
         node.cluster.set_peer_offsets(offset, cx.now_ms);
-        if node.cluster.takes_part_in_replication(node.me()) {
+        if node.cluster.view().takes_part_in_replication(node.me()) {
             node.data.start_at_replication_offset(replication_id, offset, 0, cx.clock);
         }
         node.started_ms = cx.now_ms - FORMED_FOR_MS;

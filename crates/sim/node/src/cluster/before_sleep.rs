@@ -74,6 +74,10 @@ impl Cluster {
         host: &mut impl ClusterHost,
         cx: &mut Context<'_>,
     ) {
+        // An election that this update ends is scheduled again in the same turn (DV-137).
+        if self.deferred.update_state && self.has(Change::RefusalsAreSent) {
+            self.update_state(cx);
+        }
         let mut due = std::mem::take(&mut self.deferred);
         if let Some(master) = due.moved_master {
             self.reconnect_replication_if_my_master(master, host, cx);

@@ -249,7 +249,7 @@ impl Cluster {
     }
 
     /// Closes a link whose PING is unanswered for half the node timeout, in case only the connection is broken
-    /// (CR-6.2).
+    /// (CR-6.2). Other data from the node keeps the link, but in later versions only for one node timeout (DV-144).
     fn close_link_if_stale(&mut self, node: NodeIx, cx: &mut Context<'_>) {
         let now = cx.now_ms;
         let timeout = self.node_timeout();
@@ -257,7 +257,8 @@ impl Cluster {
         let Some(link) = peer.link() else { return };
         let unanswered = peer.ping_sent() != 0 && now - peer.ping_sent() > timeout / 2;
         let silent = now - peer.data_received > timeout / 2;
-        let stale = unanswered && silent && self.keeps(Rule::SilentLinksAreRenewed);
+        let is_overdue = self.has(Change::OverdueLinksAreRenewed) && now - peer.ping_sent() > timeout;
+        let stale = unanswered && (silent || is_overdue) && self.keeps(Rule::SilentLinksAreRenewed);
         // The link must be older than the node timeout, or each new link to a dead node would be closed at once.
         if stale && self.links.get(link).is_some_and(|link| now - link.ctime > timeout) {
             self.free_link(link, LinkDown::Stale, cx);

@@ -4,7 +4,7 @@
 //! data usually asks first. It then raises the epoch and asks every node for a `vote`. With the votes of a majority of the
 //! masters it goes on to its `promotion`. `advance_election` takes whichever step is due.
 //!
-//! Rules: EL-1 … EL-5, EL-8 … EL-13, EL-21 … EL-24, PK-22, DV-19, DV-20, DV-38, DV-48; the start time is computed in
+//! Rules: EL-1 … EL-5, EL-8 … EL-13, EL-21 … EL-24, PK-22, DV-19, DV-20, DV-38, DV-48, DV-139, DV-141; the start time is computed in
 //! `election_delay`. Two traps of Redis are kept: the election state survives a win, a demotion and a change of master
 //! (EL-21), and repeated votes of one voter all count (PK-22).
 
@@ -12,8 +12,10 @@ use rcsim_observe::Event;
 use rcsim_observe::reason::{CannotFailover, Ignored, PromotionCause};
 use rcsim_protocol::bus::{Body, Header};
 use rcsim_protocol::election_hooks::Electorate;
-use rcsim_protocol::{Change, Epoch, NodeIx, Rule};
+use rcsim_protocol::settings::NoFailover;
+use rcsim_protocol::{Change, Epoch, NodeIx, Offset, Rule};
 
+use super::refusals::Ballot;
 use crate::cluster::{Cluster, ClusterHost, DataView, hooks};
 use crate::context::{Clock, Context};
 
@@ -61,7 +63,8 @@ impl Cluster {
         host: &mut impl ClusterHost,
         cx: &mut Context<'_>,
     ) {
-        if self.settings.cluster_replica_no_failover && !manual {
+        let no_failover = if manual { NoFailover::No } else { self.settings.cluster_replica_no_failover };
+        if no_failover == NoFailover::Yes {
             return self.emit_cannot_failover(CannotFailover::NoFailover, cx);
         }
         if self.slot_count(master) == 0 && !self.has(Change::SlotlessMasterReplaced) {
@@ -71,6 +74,9 @@ impl Cluster {
             && !manual
         {
             return self.emit_cannot_failover(why, cx);
+        }
+        if no_failover == NoFailover::IfEmpty && host.data().replica_offset() == Offset::ZERO {
+            return self.emit_cannot_failover(CannotFailover::NoData, cx);
         }
         // There is no state for "no election". The start time of the last one, at first 0, is simply long ago (EL-6).
         let mut auth_age = cx.now_ms - self.candidacy.time;
@@ -171,7 +177,12 @@ impl Cluster {
         self.candidacy.epoch = self.current_epoch;
         cx.emit(Event::ElectionStarted { epoch: self.current_epoch, manual });
         // The best replica may be faster than the FAIL message to the voters (DV-38).
-        let force_ack = self.manual_failover.in_progress() || self.is_best_candidate(master, data);
+        let is_fresh = !self.has(Change::OnlyFreshFailForces) || self.has_failed_recently(master, cx.clock);
+        let force_ack =
+            self.manual_failover.in_progress() || (is_fresh && self.is_best_candidate(master, data));
+        if self.has(Change::VotesCountOnce) {
+            self.view.clear_ballots();
+        }
         self.broadcast(Body::AuthRequest, force_ack, data, cx);
         self.candidacy.sent = true;
         if self.keeps(Rule::CandidacyIsSaved) {
@@ -181,7 +192,7 @@ impl Cluster {
     }
 
     /// Counts a vote if it comes from a master with slots and is not from an older epoch. Duplicates count again
-    /// (PK-22).
+    /// (PK-22), except in later versions (DV-137).
     pub(super) fn count_vote(
         &mut self,
         sender: NodeIx,
@@ -194,6 +205,12 @@ impl Cluster {
         let of_now = self.keeps(Rule::VotesAreOfThisElection);
         if (of_voters && !voter) || (of_now && !in_time) {
             return Err(Ignored::InvalidVote);
+        }
+        if self.has(Change::VotesCountOnce) {
+            if !self.candidacy.is_waiting_for_votes() || self.view.ballot_of(sender) != Ballot::Open {
+                return Err(Ignored::InvalidVote);
+            }
+            self.view.peer_mut(sender).details_mut().ballot = Ballot::Granted;
         }
         self.candidacy.votes += 1;
         // The votes are compared with the quorum at the end of this turn, without waiting for the cron (EL-12).
@@ -212,7 +229,7 @@ impl Cluster {
     }
 
     /// Emits the reason not to start an election, if it differs from the last one (EL-13).
-    fn emit_cannot_failover(&mut self, why: CannotFailover, cx: &mut Context<'_>) {
+    pub(super) fn emit_cannot_failover(&mut self, why: CannotFailover, cx: &mut Context<'_>) {
         let kind = Some(std::mem::discriminant(&why));
         if self.told_cannot_failover != kind {
             self.told_cannot_failover = kind;

@@ -127,17 +127,18 @@ impl Cluster {
     }
 
     /// Counts my master's other replicas that have a greater offset, even failed ones (EL-10). Some versions break ties
-    /// by the smaller node ID (DV-16).
+    /// by the lower priority (DV-138), and then by the smaller node ID (DV-16).
     fn failover_rank(&self, master: NodeIx, data: &impl DataView, registry: &Registry) -> u32 {
         if !self.keeps(Rule::RankDelays) {
             return 0;
         }
         let best_first = self.keeps(Rule::GreaterOffsetFirst);
         let ids_decide = self.has(Change::SmallerIdBreaksTies);
+        let order = |replica| (self.replica_priority(replica), registry.id(replica));
         let ahead = |replica: &&NodeIx| {
             let theirs = self.view.peer(**replica).repl_offset;
             let mine = data.replica_offset();
-            let ties = theirs == mine && ids_decide && registry.id(**replica) < registry.id(self.me());
+            let ties = theirs == mine && ids_decide && order(**replica) < order(self.me());
             **replica != self.me()
                 && !self.view.flags(**replica).any(NodeFlags::NOFAILOVER)
                 && (ties || if best_first { theirs > mine } else { theirs < mine })

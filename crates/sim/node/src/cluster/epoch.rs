@@ -29,12 +29,18 @@ impl Cluster {
         cx.emit(Event::ConfigEpochChanged { epoch, cause });
     }
 
-    /// Takes a new config epoch without an election, unless mine is already the greatest (EP-3). Returns whether the
+    /// Takes a new config epoch without an election, unless mine is already the greatest (EP-3, DV-145). Returns whether the
     /// epoch changed.
     pub(super) fn bump_config_epoch(&mut self, cx: &mut Context<'_>) -> bool {
         let mine = self.config_epoch();
-        if mine != Epoch::ZERO && mine == self.max_epoch() {
+        let is_shared =
+            || self.view.others().into_iter().any(|node| self.view.peer(node).config_epoch == mine);
+        let overtakes = self.has(Change::BumpOvertakesEqual);
+        if mine != Epoch::ZERO && mine == self.max_epoch() && !(overtakes && is_shared()) {
             return false;
+        }
+        if overtakes {
+            self.current_epoch = self.max_epoch();
         }
         self.current_epoch = self.current_epoch.next();
         self.set_config_epoch(self.current_epoch, EpochCause::Bump, cx);

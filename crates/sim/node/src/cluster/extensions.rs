@@ -66,6 +66,13 @@ impl Cluster {
                 self.view.set_flags(sender, ability, header.flags.any(ability));
             }
         }
+        if self.has(Change::RefusalsAreSent) {
+            self.view.set_flags(
+                sender,
+                NodeFlags::HEARS_REFUSALS,
+                header.flags.any(NodeFlags::HEARS_REFUSALS),
+            );
+        }
         if self.has(Change::BestReplicaStandsNow) {
             let says_so = header.flags.any(NodeFlags::MASTER_FAILED);
             self.view.set_flags(sender, NodeFlags::MASTER_FAILED, says_so);
@@ -79,6 +86,9 @@ impl Cluster {
         flags.set(NodeFlags::EXTENSIONS, self.has(Change::ShardIds) && version.has(Change::ShardIds));
         if self.has(Change::PublishIsShort) {
             flags |= version.announced_flags() & light;
+        }
+        if self.has(Change::RefusalsAreSent) {
+            flags |= version.announced_flags() & NodeFlags::HEARS_REFUSALS;
         }
         flags
     }
@@ -96,7 +106,9 @@ impl Cluster {
     pub(super) fn learn_secret(&mut self, sender: NodeIx, secret: Option<NodeId>) {
         if self.has(Change::ClustersShareSecret) {
             self.secret = self.secret.into_iter().chain(secret).min();
-        } else if self.has(Change::ClientsHaveAddress) && self.view.peer(sender).details().client_ip != secret
+        } else if self.has(Change::ClientsHaveAddress)
+            && !self.has(Change::ClientAddressesAreChecked)
+            && self.view.peer(sender).details().client_ip != secret
         {
             self.view.peer_mut(sender).details_mut().client_ip = secret;
             self.deferred.save();
@@ -124,6 +136,11 @@ impl Cluster {
     pub(super) fn names_of(&self, node: NodeIx) -> AnnouncedNames {
         let names = if node == self.me() { &self.names } else { &self.view.peer(node).details().names };
         names.as_ref().map(|names| names.known_to(self.behaviour.version)).unwrap_or_default()
+    }
+
+    /// The `cluster-replica-priority` of a node; 0 in versions that have none (DV-138). Works for myself too.
+    pub(super) fn replica_priority(&self, node: NodeIx) -> u32 {
+        self.names_of(node).priority
     }
 
     /// Stores the names that a node announces; `None` clears them (DV-109).

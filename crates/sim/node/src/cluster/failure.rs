@@ -124,7 +124,7 @@ impl Cluster {
         if self.has(Change::FailStartsElection) && self.my_master() == Some(subject) {
             self.deferred.handle_failover = true;
         }
-        // MASTER_FAILED is never cleared, not even when I switch to another master (DV-18).
+        // At first, Valkey never cleared this flag, not even when I switched to another master (DV-18, DV-142).
         if self.has(Change::BestReplicaStandsNow) && self.my_master() == Some(subject) {
             self.view.set_flags(self.me(), NodeFlags::MASTER_FAILED, true);
         }
@@ -152,17 +152,21 @@ impl Cluster {
         Ok(())
     }
 
+    /// Whether a node's FAIL flag is so young that it would stay even if that master had answered (FD-14).
+    pub(super) fn has_failed_recently(&self, node: NodeIx, clock: Clock) -> bool {
+        clock.now_ms - self.view.peer(node).details().fail_time <= VALIDITY * self.node_timeout()
+    }
+
     /// Clears the FAIL flag of a node that has sent a PONG, unless it is a master with slots that failed only recently
     /// (FD-14).
     pub(super) fn clear_fail_if_needed(&mut self, node: NodeIx, cx: &mut Context<'_>) {
-        let age = cx.now_ms - self.view.peer(node).details().fail_time;
         let why = if !self.keeps(Rule::FailEnds) {
             return;
         } else if !self.is_master(node) {
             FailCleared::ReplicaReachable
         } else if self.slot_count(node) == 0 {
             FailCleared::MasterWithoutSlots
-        } else if age > VALIDITY * self.node_timeout() || !self.keeps(Rule::FailOfOwnerLasts) {
+        } else if !self.has_failed_recently(node, cx.clock) || !self.keeps(Rule::FailOfOwnerLasts) {
             // The node still owns its slots although its replicas have had time to take over, so it may serve them again.
             FailCleared::NobodyServesItsSlots
         } else {
@@ -170,8 +174,9 @@ impl Cluster {
         };
         self.view.set_flags(node, NodeFlags::FAIL, false);
         if self.has(Change::BestReplicaStandsNow) && self.my_master() == Some(node) {
-            // Valkey clears this flag on the master's record instead of its own (DV-18).
-            self.view.set_flags(node, NodeFlags::MASTER_FAILED, false);
+            // At first, Valkey cleared this flag on the master's record instead of its own (DV-18, DV-142).
+            let record = if self.has(Change::MasterFailedEnds) { self.me() } else { node };
+            self.view.set_flags(record, NodeFlags::MASTER_FAILED, false);
         }
         self.deferred.save();
         self.deferred.update_state = true;

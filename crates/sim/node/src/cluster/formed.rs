@@ -193,7 +193,7 @@ impl Cluster {
             self.view.set_slots(member.id, member.slots.clone());
             let followed = !self.view.peer(member.id).details().replicas.is_empty();
             self.view.set_flags(member.id, NodeFlags::MIGRATE_TO, followed);
-            if self.takes_part_in_replication(member.id) && member.id != self.me() {
+            if self.view.takes_part_in_replication(member.id) && member.id != self.me() {
                 self.view.peer_mut(member.id).repl_offset = offset;
             }
         }
@@ -203,18 +203,12 @@ impl Cluster {
     pub(crate) fn set_peer_offsets(&mut self, offset: Offset, now_ms: i64) {
         let others = self.view.others();
         for node in others {
-            let in_stream = self.takes_part_in_replication(node);
+            let in_stream = self.view.takes_part_in_replication(node);
             let peer = self.view.peer_mut(node);
             peer.data_received = now_ms;
             if in_stream {
                 peer.repl_offset = offset;
             }
         }
-    }
-
-    /// Whether a node is a replica or has replicas. A master's offset grows only once it has a replica (RP-2).
-    pub(crate) fn takes_part_in_replication(&self, node: NodeIx) -> bool {
-        let peer = self.view.peer(node);
-        peer.master.is_some() || !peer.details().replicas.is_empty()
     }
 }

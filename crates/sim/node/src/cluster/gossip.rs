@@ -261,6 +261,9 @@ impl Cluster {
         if self.has(Change::GossipMovesReplication) && self.my_master() == Some(card.node) {
             self.deferred.moved_master = Some(card.node);
         }
+        if self.has(Change::GossipedAddressIsSaved) {
+            self.defer_save_and_state_update();
+        }
     }
 
     /// Adds an unknown node from gossip, with its real ID and flags, unless it is banned (GS-11 … GS-14).

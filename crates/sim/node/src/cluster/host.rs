@@ -98,4 +98,6 @@ pub(crate) enum Resync {
     CachedMaster,
     /// No history: the node has changed shards and needs a full sync (DV-21).
     Full,
+    /// No history, and no memory of an earlier link, so that its data count as too old for an election (DV-150).
+    AsNewcomer,
 }

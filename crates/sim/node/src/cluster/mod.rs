@@ -50,6 +50,7 @@ pub mod nodes_conf;
 mod open_slots;
 mod packet;
 mod promotion;
+mod refusals;
 mod replica_migration;
 mod routine;
 mod shards;
@@ -125,6 +126,9 @@ pub(crate) struct Cluster {
     candidacy: Candidacy,
     /// The time of the first evaluation of the cluster state, in Unix ms (ST-2).
     first_state_update: Option<i64>,
+    /// Whether the last state update has found this master still waiting after its start, in versions where it must not
+    /// vote then (DV-42).
+    is_silent_after_start: bool,
     /// The last time that this node reached only a minority of masters, in Unix ms; 0 if never (ST-7).
     last_minority: i64,
     /// The number of cluster cron runs so far (CR-1).
@@ -179,6 +183,7 @@ impl Cluster {
             counts: MessageCounts::default(),
             deferred: Deferred::default(),
             first_state_update: None,
+            is_silent_after_start: false,
             last_minority: 0,
             cron_iteration: 0,
             told_cannot_failover: None,
@@ -445,6 +450,11 @@ impl Cluster {
     /// Whether the node is FAIL in my view.
     pub(crate) fn has_failed(&self, node: NodeIx) -> bool {
         self.view.flags(node).any(NodeFlags::FAIL)
+    }
+
+    /// My node table.
+    pub(crate) fn view(&self) -> &View {
+        &self.view
     }
 
     /// How many slots the node has in my view.

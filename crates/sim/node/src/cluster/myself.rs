@@ -1,10 +1,11 @@
 //! Keeps my own record's address and flags in line with the settings.
 //!
-//! Rules: NC-14, CF-13, HS-10, FL-10, BS-6, DV-107.
+//! Rules: NC-14, CF-13, HS-10, FL-10, BS-6, DV-107, DV-138, DV-140.
 
 use std::net::SocketAddr;
 
 use rcsim_protocol::bus::AnnouncedNames;
+use rcsim_protocol::settings::NoFailover;
 use rcsim_protocol::{Change, NodeAddress, NodeFlags, NodeHost, NodeIx, Settings};
 
 use crate::cluster::Cluster;
@@ -15,6 +16,12 @@ impl Cluster {
     pub(crate) fn apply_settings(&mut self, before: &Settings, cx: &mut Context<'_>) {
         self.announced = None;
         self.apply_configured_no_failover();
+        let has_new_coverage =
+            self.settings.cluster_require_full_coverage != before.cluster_require_full_coverage;
+        self.deferred.update_state |= has_new_coverage && self.has(Change::SettingsActAtOnce);
+        if self.settings.cluster_replica_priority != before.cluster_replica_priority {
+            self.schedule_announcement();
+        }
         let announced_ports = |it: &Settings| (it.cluster_announce_port, it.cluster_announce_bus_port);
         let follows_port = self.settings.port != before.port && self.has(Change::OwnPortFollowsConfig);
         if follows_port || announced_ports(&self.settings) != announced_ports(before) {
@@ -73,10 +80,12 @@ impl Cluster {
     pub(crate) fn apply_configured_no_failover(&mut self) {
         let me = self.me();
         let before = self.view.flags(self.me());
-        self.view.set_flags(me, NodeFlags::NOFAILOVER, self.settings.cluster_replica_no_failover);
+        let stands_back = self.settings.cluster_replica_no_failover == NoFailover::Yes;
+        self.view.set_flags(me, NodeFlags::NOFAILOVER, stands_back);
         if self.view.flags(me) != before {
             self.deferred.save();
             self.deferred.update_state = true;
+            self.deferred.handle_failover |= !stands_back && self.has(Change::SettingsActAtOnce);
         }
     }
 }

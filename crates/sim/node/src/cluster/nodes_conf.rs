@@ -8,11 +8,11 @@ mod formed;
 mod restore;
 mod saved_lines;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Write as _};
 
 use rcsim_protocol::nodes_conf::{CorruptConfig, Damage, SavedConfig, parse};
-use rcsim_protocol::{Behaviour, Change, Epoch, Gather, NodeFlags, NodeIx, Registry, Rule, Slot};
+use rcsim_protocol::{Behaviour, Change, Epoch, Gather, NodeFlags, NodeId, NodeIx, Registry, Rule, Slot};
 
 pub use crate::text::config_file::ConfigFile;
 pub use formed::{FormedFile, FormedLines};
@@ -39,7 +39,23 @@ pub(crate) fn load(file: Option<&[u8]>, behaviour: Behaviour) -> Result<Option<S
         }
     }
     fields::check_fields(text, behaviour.version)?;
-    parse(text).map(Some)
+    let saved = parse(text)?;
+    if behaviour.has(Change::SavedCyclesStopStart)
+        && let Some(node) = node_in_a_cycle(&saved)
+    {
+        return Err(CorruptConfig { line: None, damage: Damage::Cycle(node.to_string()) });
+    }
+    Ok(Some(saved))
+}
+
+/// A node whose chain of masters leads back to it (DV-147).
+fn node_in_a_cycle(saved: &SavedConfig) -> Option<NodeId> {
+    let masters: BTreeMap<NodeId, NodeId> =
+        saved.nodes.iter().filter_map(|it| Some((it.id, it.master?))).gather();
+    masters.keys().copied().find(|node| {
+        let chain = std::iter::successors(masters.get(node), |master| masters.get(*master));
+        chain.take(masters.len()).any(|master| master == node)
+    })
 }
 
 impl Cluster {
@@ -69,21 +85,6 @@ impl Cluster {
     /// A node's line in nodes.conf. Later versions save more fields than CLUSTER NODES shows (DV-63).
     pub(super) fn nodes_conf_line(&self, subject: NodeIx, registry: &Registry) -> String {
         NodesConfLine { cluster: self, subject, registry, is_saved: true }.to_string()
-    }
-
-    /// The config epoch that CLUSTER NODES shows for a node; a replica shows its master's epoch (EP-8).
-    #[inline]
-    pub(super) fn displayed_config_epoch(&self, node: NodeIx) -> Epoch {
-        let shown = match self.view.peer(node).master {
-            Some(master) if self.view.flags(node).any(NodeFlags::SLAVE) => master,
-            _ => node,
-        };
-        self.view.peer(shown).config_epoch
-    }
-
-    #[inline]
-    fn shows_as_connected(&self, node: NodeIx) -> bool {
-        self.view.has_link(node) || self.view.flags(node).any(NodeFlags::MYSELF)
     }
 
     /// Writes nodes.conf now; a failure ends the process (BS-4).
@@ -160,8 +161,8 @@ impl fmt::Display for NodesConfLine<'_> {
         let NodesConfLine { cluster, subject, .. } = *self;
         let ping_sent = cluster.view.peer(subject).ping_sent();
         let pong_received = cluster.view.pong_received(subject);
-        let epoch = cluster.displayed_config_epoch(subject);
-        let state = link_state(cluster.shows_as_connected(subject));
+        let epoch = cluster.view.displayed_config_epoch(subject);
+        let state = link_state(cluster.view.shows_as_connected(subject));
         self.write_head(f)?;
         write!(f, " {ping_sent} {pong_received} {epoch} {state}")?;
         self.write_tail(f)
@@ -211,12 +212,13 @@ impl NodesConfLine<'_> {
         let cluster = self.cluster;
         let subject = self.subject;
         let names = cluster.names_of(subject);
-        let port = |port: u16| if port == 0 { String::new() } else { port.to_string() };
+        let number = |number: u32| if number == 0 { String::new() } else { number.to_string() };
         let secret = cluster.view.peer(subject).details().client_ip;
         let addresses = [
+            ("replica-priority", number(names.priority)),
             ("availability-zone", names.zone),
-            ("client-tls-port", port(names.client_tls_port)),
-            ("client-tcp-port", port(names.client_port)),
+            ("client-tls-port", number(names.client_tls_port.into())),
+            ("client-tcp-port", number(names.client_port.into())),
             ("client-ipv6", names.client_ipv6),
             ("client-ipv4", secret.map_or(names.client_ipv4, |secret| secret.to_string())),
         ];

@@ -76,7 +76,7 @@ impl Cluster {
         }
     }
 
-    /// Processes a known sender's FAIL, UPDATE, vote request, vote, MFSTART or pub/sub message (PK-19 … PK-25).
+    /// Processes a known sender's FAIL, UPDATE, vote request, vote, refusal, MFSTART or pub/sub message (PK-19 … PK-25).
     fn process_non_heartbeat(
         &mut self,
         link: LinkId,
@@ -93,6 +93,10 @@ impl Cluster {
                 Ok(())
             }
             Body::AuthAck => self.count_vote(sender, &message.header, cx),
+            Body::AuthNack(refusal) => {
+                self.count_refusal(sender, *refusal);
+                Ok(())
+            }
             Body::MfStart => self.process_mfstart(sender, link, host, cx),
             Body::Update(update) => self.process_update(update, host, cx),
             Body::Publish(channel, message) => {
@@ -136,6 +140,7 @@ impl Cluster {
                 }
                 // If the MEET came on a link with a handshake record, that record counts as the sender of the gossip.
                 let speaker = self.links.get(link).and_then(|link| link.node);
+                let speaker = speaker.filter(|it| !self.is_mute_handshake(*it));
                 self.process_gossip(speaker, &heartbeat.gossip, host.data(), cx);
             } else if let (Body::Meet(_), Some(sender)) = (body, sender) {
                 self.process_meet_from_known_node(sender, cx);
@@ -170,7 +175,14 @@ impl Cluster {
         // known node (DV-9).
         let speaker = self.links.get(link).and_then(|link| link.node);
         let speaker = speaker.filter(|speaker| self.view.knows(*speaker)).unwrap_or(sender);
-        self.process_heartbeat_body(speaker, heartbeat, host.data(), cx);
+        let gossiper = if self.is_mute_handshake(speaker) { sender } else { speaker };
+        self.process_gossip(Some(gossiper), &heartbeat.gossip, host.data(), cx);
+        self.process_heartbeat_extensions(speaker, heartbeat, cx);
+    }
+
+    /// Whether a record is in handshake, in a version that credits no gossip to such a record (DV-149).
+    fn is_mute_handshake(&self, node: NodeIx) -> bool {
+        self.has(Change::HandshakesDoNotGossip) && self.view.flags(node).any(NodeFlags::HANDSHAKE)
     }
 
     /// Records the role that a heartbeat announces, and adapts my own replication if the sender has a new master. Returns
@@ -201,6 +213,12 @@ impl Cluster {
                 self.defer_durable_save_and_state_update();
             }
             self.learn_shard(sender, self.shards.of(master));
+        }
+        if self.has(Change::SubReplicaFollowsMaster)
+            && let Some(grandmaster) = self.master_of_my_master().filter(|it| self.is_master(*it))
+        {
+            self.become_replica_of(grandmaster, ReconfigureCause::SubReplica, host, cx);
+            self.defer_durable_save_and_state_update();
         }
         true
     }
@@ -329,9 +347,14 @@ impl Cluster {
             self.deferred.save();
             self.deferred.fsync |= self.has(Change::DemotionIsSynced);
             self.deferred.update_state = true;
+        } else if self.has(Change::RolelessBecomeReplicas) && !self.view.flags(sender).any(NodeFlags::SLAVE) {
+            self.unassign_all(sender, BindCause::OwnerDemoted, cx);
+            self.view.set_flags(sender, NodeFlags::MIGRATE_TO, false);
+            self.view.set_flags(sender, NodeFlags::SLAVE, true);
+            self.defer_save_and_state_update();
         }
         let recorded = self.view.peer(sender).master;
-        if self.view.knows(master) && recorded != Some(master) {
+        if self.view.knows(master) && recorded != Some(master) && !self.refuses_cycle(sender, master) {
             if let Some(recorded) = recorded {
                 self.detach_replica(sender, recorded);
             }
@@ -344,11 +367,17 @@ impl Cluster {
         true
     }
 
+    /// Whether this version ignores the claim of `replica`, because `master` already replicates it, directly or not (DV-147).
+    fn refuses_cycle(&self, replica: NodeIx, master: NodeIx) -> bool {
+        let chain = std::iter::successors(Some(master), |node| self.view.peer(*node).master);
+        self.has(Change::CyclesAreRefused) && chain.take(self.view.order().len()).any(|node| node == replica)
+    }
+
     /// Whether a message in which a master calls itself a replica is stale, because I know a newer config epoch. The
     /// version decides whose epoch is compared (DV-8).
     fn is_stale_role(&self, sender: NodeIx, master: NodeIx, epoch: Epoch) -> bool {
-        (self.has(Change::SenderEpochDatesRole) && self.displayed_config_epoch(sender) > epoch)
-            || (self.has(Change::MasterEpochDatesRole) && self.displayed_config_epoch(master) > epoch)
+        (self.has(Change::SenderEpochDatesRole) && self.view.displayed_config_epoch(sender) > epoch)
+            || (self.has(Change::MasterEpochDatesRole) && self.view.displayed_config_epoch(master) > epoch)
     }
 
     /// Records a failover that I learn from the old master, which now replicates `successor` in the same shard (DV-8).
@@ -399,6 +428,11 @@ impl Cluster {
         cx: &mut Context<'_>,
     ) {
         self.process_gossip(Some(sender), &heartbeat.gossip, data, cx);
+        self.process_heartbeat_extensions(sender, heartbeat, cx);
+    }
+
+    #[inline]
+    fn process_heartbeat_extensions(&mut self, sender: NodeIx, heartbeat: &Heartbeat, cx: &mut Context<'_>) {
         if self.view.set_hostname(sender, &heartbeat.hostname) && self.has(Change::HostnamesAreSaved) {
             self.deferred.save();
         }

@@ -114,8 +114,12 @@ impl Cluster {
             self.close_slots(|_| true, CloseCause::Demoted, cx);
         }
         // CLUSTER REPLICATE always counts as a change of shard, even if the shard IDs are equal (DV-21).
-        let leaves_shard = cause == ReconfigureCause::Command || !self.shards.are_in_same_shard(me, master);
+        let is_of_other_shard = !self.shards.are_in_same_shard(me, master);
+        let leaves_shard = cause == ReconfigureCause::Command || is_of_other_shard;
         self.attach_replica(me, master);
+        if self.has(Change::MasterFailedEnds) {
+            self.view.set_flags(me, NodeFlags::MASTER_FAILED, self.has_failed(master));
+        }
         self.join_shard_of(master);
         if self.has(Change::NewShardUnsubscribes) {
             self.mark_foreign_slots_as_lost(master);
@@ -133,6 +137,8 @@ impl Cluster {
         // Within its shard a node can offer the replication history that it has, and may get a partial resync.
         let resync = if leaves_shard && self.has(Change::NewShardSyncsFully) {
             Resync::Full
+        } else if is_of_other_shard && self.has(Change::MovedReplicaIsEmpty) {
+            Resync::AsNewcomer
         } else if was_master {
             Resync::OwnHistory
         } else {
@@ -157,6 +163,9 @@ impl Cluster {
         }
         self.view.set_flags(node, NodeFlags::SLAVE, false);
         self.view.set_flags(node, NodeFlags::MASTER, true);
+        if node == self.me() && self.has(Change::MasterFailedEnds) {
+            self.view.set_flags(node, NodeFlags::MASTER_FAILED, false);
+        }
         self.deferred.save();
         self.deferred.update_state = true;
     }

@@ -86,7 +86,7 @@ impl Cluster {
             if !flags.any(NodeFlags::MASTER) || flags.any(PASSED_OVER) {
                 continue;
             }
-            let working = self.count_working_replicas(node);
+            let working = self.view.count_working_replicas(node);
             let orphan = working == 0 && self.view.has_slots(node) && flags.any(NodeFlags::MIGRATE_TO);
             orphans.count += u32::from(orphan);
             orphans.most = orphans.most.max(working);
@@ -97,11 +97,6 @@ impl Cluster {
         orphans
     }
 
-    fn count_working_replicas(&self, master: NodeIx) -> u32 {
-        let replicas = &self.view.peer(master).details().replicas;
-        replicas.iter().filter(|replica| !self.has_failed(**replica)).count() as u32
-    }
-
     /// Finds the first orphaned master, and the replica that should migrate: the smallest ID among the masters with
     /// most replicas (RM-4, RM-5). Also records when each master became orphaned.
     fn find_orphan_and_candidate(&mut self, richest: u32, cx: &mut Context<'_>) -> (Option<NodeIx>, NodeIx) {
@@ -110,7 +105,7 @@ impl Cluster {
         for node in self.view.order().to_vec() {
             let flags = self.view.flags(node);
             let is_master = flags.any(NodeFlags::MASTER);
-            let working = self.count_working_replicas(node);
+            let working = self.view.count_working_replicas(node);
             let deserted = flags.any(NodeFlags::MIGRATE_TO) && working == 0;
             let orphan = is_master && !flags.any(NodeFlags::FAIL) && deserted;
             let peer = self.view.peer_mut(node);

@@ -112,7 +112,7 @@ impl Cluster {
         if !self.has(Change::ShardIds) {
             return;
         }
-        let above = self.shards.of(self.root_master_of(node));
+        let above = self.shards.of(self.view.root_master_of(node));
         let Some(shard) = told.or(above) else { return };
         let masters_decide = self.has(Change::ExtensionsAreAskedFor);
         // Redis compares with the direct master's shard ID, even if that master is a replica itself.
@@ -146,21 +146,5 @@ impl Cluster {
                 self.deferred.save_durably();
             }
         }
-    }
-
-    /// Follows the chain of masters from a node to its end. A node within a replication cycle is its own result
-    /// (DV-77). For a node that leads into a cycle, the result is some node of the cycle; a real server loops forever.
-    fn root_master_of(&self, node: NodeIx) -> NodeIx {
-        let mut top = node;
-        for _ in self.view.order() {
-            match self.view.peer(top).master {
-                Some(master) => top = master,
-                None => break,
-            }
-            if top == node {
-                break;
-            }
-        }
-        top
     }
 }

@@ -109,7 +109,7 @@ impl Cluster {
     }
 
     /// Applies a node's claim to slots at a config epoch (SO-2 … SO-14). Claims under my own ID are ignored. Like
-    /// Redis, a replica without a known master crashes if an unassigned slot is claimed (SO-9).
+    /// Redis, a replica without a known master crashes if an unassigned slot is claimed (SO-9, DV-149).
     fn update_slots(&mut self, claim: Claim<'_>, host: &mut impl ClusterHost, cx: &mut Context<'_>) {
         let Claim { claimant, epoch, claimed, .. } = claim;
         if claimant == self.me() {
@@ -127,7 +127,7 @@ impl Cluster {
         let released = self.update_open_slots_for_claim(claim, &won, cx);
         let runs = self.slots.runs(&won);
         let of = |owner: Option<NodeIx>| runs.iter().filter(move |run| run.owner == owner);
-        if mine.is_none() && of(None).next().is_some() {
+        if mine.is_none() && of(None).next().is_some() && !self.has(Change::MasterlessReplicaFollows) {
             return host.exit(ExitCause::ReplicaWithoutMaster, cx);
         }
         // Lost slots in which I still hold keys (SO-2.4).
@@ -143,7 +143,7 @@ impl Cluster {
             self.bump_config_epoch(cx);
             self.defer_durable_save_and_state_update();
         }
-        let lost_last = from_mine > 0 && mine.is_some_and(|mine| self.slot_count(mine) == 0);
+        let lost_last = from_mine > 0 && mine.is_none_or(|mine| self.slot_count(mine) == 0);
         let stays_together = self.has(Change::ShardsStayTogether);
         let is_successor = if stays_together { is_of_my_shard } else { claimed.len() == from_mine };
         let follows = self.settings.cluster_allow_replica_migration || is_successor;
@@ -199,7 +199,7 @@ impl Cluster {
         }
         if let Some(to) = to
             && first_slots
-            && self.any_master_has_replicas()
+            && self.view.any_master_has_replicas()
         {
             self.view.set_flags(to, NodeFlags::MIGRATE_TO, true);
         }
@@ -214,14 +214,6 @@ impl Cluster {
     /// Returns and clears the slots that my shard has lost since the last call.
     pub(crate) fn take_lost_slots(&mut self) -> Option<SlotSet> {
         self.lost_slots.take()
-    }
-
-    /// A node without a role counts as a master, such as one that nodes.conf has so far only named as a master.
-    fn any_master_has_replicas(&self) -> bool {
-        self.view.order().iter().any(|node| {
-            !self.view.flags(*node).any(NodeFlags::SLAVE)
-                && !self.view.peer(*node).details().replicas.is_empty()
-        })
     }
 
     /// Assigns slots to a node, or unassigns them, and emits events.

@@ -5,7 +5,7 @@
 
 use rcsim_observe::Event;
 use rcsim_observe::reason::{StateCause, StateHold};
-use rcsim_protocol::{NodeFlags, Rule};
+use rcsim_protocol::{Change, NodeFlags, Rule};
 
 use crate::cluster::Cluster;
 use crate::context::Context;
@@ -33,7 +33,9 @@ impl Cluster {
         self.deferred.update_state = false;
         let now = cx.now_ms;
         self.first_state_update.get_or_insert(now);
-        if self.am_master() && self.is_starting(now) {
+        let is_held = self.am_master() && self.is_starting(now);
+        self.is_silent_after_start = is_held && self.has(Change::StartingMasterIsSilent);
+        if is_held {
             return self.emit_cluster_up_delayed(StateHold::Boot, cx);
         }
         if self.coverage.counted_at != self.view.topology_version() {
@@ -41,6 +43,7 @@ impl Cluster {
         }
         let Coverage { masters, reachable, uncovered, .. } = self.coverage;
         self.size = if self.keeps(Rule::SilentMastersCount) { masters } else { reachable };
+        self.abandon_lost_election(cx);
         let uncovered = if self.settings.cluster_require_full_coverage { uncovered } else { None };
         let needed = self.quorum(Rule::MajorityServes);
         let is_minority = reachable < needed && self.keeps(Rule::MinorityStops);
@@ -67,7 +70,7 @@ impl Cluster {
     }
 
     /// Whether the cluster state is still fail because this node has only just started (ST-2).
-    pub(super) fn is_starting(&self, now: i64) -> bool {
+    fn is_starting(&self, now: i64) -> bool {
         let since = self.first_state_update.unwrap_or(now);
         !self.state_ok && now - since < WRITABLE_DELAY_MS && self.keeps(Rule::BootDelay)
     }

@@ -111,7 +111,7 @@ impl Stepwise {
         let mut cluster = Cluster::new(settings, behaviour, NOW_MS, me, NodeFlags::MYSELF);
         cluster.add_members_of_running_cluster(table, current_epoch, OFFSET, cx);
         cluster.mark_long_running(LONG_AGO_MS, 0, cx);
-        let offset = if cluster.takes_part_in_replication(me) { OFFSET } else { Offset::ZERO };
+        let offset = if cluster.view.takes_part_in_replication(me) { OFFSET } else { Offset::ZERO };
         Stepwise::connected(cluster, offset, cx.registry)
     }
 

@@ -11,6 +11,7 @@ mod gossiped;
 mod key;
 mod peer;
 mod pulses;
+mod queries;
 mod reports;
 
 use std::sync::Arc;

@@ -1,7 +1,7 @@
 //! The voter's side of an election: the checks before a master grants its vote.
 //!
-//! `check_vote_request` lists the checks, and `grant_vote` gives the vote. No message says "refused",
-//! so the candidate learns of it only when its election times out.
+//! `check_vote_request` lists the checks, and `grant_vote` gives the vote. In most versions no message says
+//! "refused", so the candidate learns of it only when its election times out; `refusals` has the exception.
 //!
 //! Rules: EL-14 … EL-17, DV-41 … DV-43. A master votes once per epoch, and syncs the vote to disk before sending it
 //! (LP-4; the exception is LP-10). It ignores the candidate's offset, and the master named in the request (EL-15).
@@ -35,6 +35,9 @@ impl Cluster {
                 {
                     self.send_update(candidate, owner, data, cx);
                 }
+                if let Some(refusal) = self.refusal_for(candidate, request, why) {
+                    self.send_to(candidate, refusal, data, cx);
+                }
             }
         }
     }
@@ -46,7 +49,7 @@ impl Cluster {
         request: &Header,
         clock: Clock,
     ) -> Result<NodeIx, VoteDenied> {
-        self.check_i_am_a_voter(clock)?;
+        self.check_i_am_a_voter()?;
         self.check_request_epoch(request)?;
         let master = self.check_master_failed(candidate, request)?;
         self.check_no_recent_vote(master, clock)?;
@@ -55,12 +58,14 @@ impl Cluster {
     }
 
     /// Check 1: only masters with slots vote, and in some versions not right after their start (DV-42).
-    fn check_i_am_a_voter(&self, clock: Clock) -> Result<(), VoteDenied> {
+    fn check_i_am_a_voter(&self) -> Result<(), VoteDenied> {
         let voter = self.am_master() && self.slot_count(self.me()) > 0;
         if !voter && self.keeps(Rule::VotersHaveSlots) {
             return Err(VoteDenied::NoVoter);
         }
-        if self.has(Change::StartingMasterIsSilent) && self.is_starting(clock.now_ms) {
+        if self.is_silent_after_start
+            || (self.first_state_update.is_none() && self.has(Change::StartingMasterIsSilent))
+        {
             return Err(VoteDenied::Starting);
         }
         Ok(())

@@ -68,7 +68,7 @@ impl CommandTable {
     pub(crate) fn of(version: Version) -> &'static CommandTable {
         static TABLES: [OnceLock<CommandTable>; Version::ALL.len()] =
             [const { OnceLock::new() }; Version::ALL.len()];
-        TABLES[version as usize].get_or_init(|| CommandTable::build(version))
+        TABLES[version.index()].get_or_init(|| CommandTable::build(version.model()))
     }
 
     #[cold]

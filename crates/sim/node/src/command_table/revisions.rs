@@ -56,6 +56,12 @@ const REVISIONS: &[(Change, &str, Revision)] = &[
         "cluster|info cluster|myid cluster|myshardid cluster|nodes memory|malloc-stats memory|purge",
         AddFlags(Flags::LOADING),
     ),
+    (
+        Change::LoadingNodesShowTable,
+        "cluster|count-failure-reports cluster|info cluster|keyslot cluster|links cluster|myid cluster|myshardid \
+         cluster|nodes cluster|replicas cluster|slaves",
+        AddFlags(Flags::LOADING),
+    ),
     (Change::CommandLogs, "exec", RemoveFlags(Flags::of("skip_slowlog"))),
     (Change::CommandLogs, "exec", AddFlags(Flags::of("skip_commandlog"))),
     (Change::StaleNodesServeScripts, "script|exists script|flush script|show", AddFlags(Flags::STALE)),

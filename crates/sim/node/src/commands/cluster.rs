@@ -166,6 +166,11 @@ fn setslot(
         node.with_cluster(|cluster, host| cluster.apply_setslot(checked, host, cx));
         return Some(Reply::ok());
     }
+    if node.server.is_in_exec_or_script() && node.has(Change::SetslotRunsInTransactions) {
+        node.data.replicate_command(command.clone());
+        node.with_cluster(|cluster, host| cluster.apply_setslot(checked, host, cx));
+        return Some(Reply::ok());
+    }
     if node.server.is_in_exec_or_script() {
         // A transaction cannot wait: the real server fails an assertion.
         node.exit(ExitCause::WaitInTransaction, cx);

@@ -96,7 +96,8 @@ impl ClusterHost for ClusterHostParts<'_> {
         match resync {
             Resync::OwnHistory => data.replicate_from(master, true, host, cx),
             Resync::CachedMaster => data.replicate_from(master, false, host, cx),
-            Resync::Full => data.replicate_with_full_sync_from(master, host, cx),
+            Resync::AsNewcomer => data.replicate_with_full_sync_from(master, true, host, cx),
+            Resync::Full => data.replicate_with_full_sync_from(master, false, host, cx),
         }
     }
 

@@ -88,7 +88,9 @@ impl SlotMigrations {
         parts: &mut MigrationParts<'_>,
         cx: &mut Context<'_>,
     ) {
-        if parts.data.is_paused() {
+        let would_refuse =
+            self.behaviour.has(Change::RefusedWriteFailsFetch) && parts.data.lacks_good_replicas();
+        if parts.data.is_paused() || would_refuse {
             return;
         }
         let clock = cx.clock;

@@ -60,8 +60,10 @@ impl SlotMigrations {
         }
         if !is_syncslots {
             if parts.data.lacks_good_replicas() {
-                // The write is refused with NOREPLICAS. Redis goes on without it (DV-60); Valkey gives up (DV-59).
-                if !job.is_started_by_target() {
+                // The write is refused with NOREPLICAS. Before 8.12, Redis continues without it (DV-60); Valkey gives up (DV-59).
+                if self.behaviour.has(Change::RefusedWriteFailsFetch) {
+                    self.fail_job(job, SlotMigrationFailure::Refused, parts, cx);
+                } else if !job.is_started_by_target() {
                     let message =
                         "Failed to process command during slot migration. Check logs for more information";
                     self.fail_job_with_message(
@@ -139,7 +141,9 @@ impl SlotMigrations {
         let foreign: Vec<Slot> =
             job.slots.iter().filter(|slot| parts.cluster.owner_of(*slot) != Some(me)).collect();
         parts.data.delete_slots(&foreign, cx);
-        if self.behaviour.has(Change::SlotsMoveWhole) && parts.data.would_propagate_while_paused() {
+        let is_asserted =
+            self.behaviour.has(Change::SlotsMoveWhole) && !self.behaviour.has(Change::PausedImportsMayFail);
+        if is_asserted && parts.data.would_propagate_while_paused() {
             self.has_failed_assertion = true;
             return;
         }

@@ -6,6 +6,7 @@ use rcsim_observe::Event;
 use rcsim_protocol::settings::ShutdownOptions;
 use rcsim_protocol::{Change, Command, Reply};
 
+use crate::cluster::Cluster;
 use crate::context::{Clock, Context};
 use crate::data::Data;
 use crate::input::ConnectionId;
@@ -139,13 +140,25 @@ impl Server {
         Some(shutdown.clients)
     }
 
-    /// SHUTDOWN FAILOVER: asks a replica that has caught up to take over from this master (DV-50).
-    pub(crate) fn request_failover_on_shutdown(&self, data: &mut Data, cx: &mut Context<'_>) {
+    /// SHUTDOWN FAILOVER: asks a replica that has caught up to take over from this master (DV-50, DV-143).
+    pub(crate) fn request_failover_on_shutdown(
+        &self,
+        cluster: &Cluster,
+        data: &mut Data,
+        cx: &mut Context<'_>,
+    ) {
         if !self.shutdown_options().failover || data.is_replicating() || !self.has(Change::MasterHandsOver) {
             return;
         }
-        if let Some((id, replica)) =
-            data.replication().pick_replica_to_take_over().and_then(|id| Some((id, cx.registry.find(&id)?)))
+        let may_take_over = |id| {
+            let allows_failover =
+                cx.registry.find(&id).is_some_and(|node| cluster.view().allows_failover(node));
+            allows_failover || !self.has(Change::HandOverObeysNoFailover)
+        };
+        if let Some((id, replica)) = data
+            .replication()
+            .pick_replica_to_take_over(&may_take_over)
+            .and_then(|id| Some((id, cx.registry.find(&id)?)))
         {
             data.replicate_command(Command::new([
                 "CLUSTER",

@@ -35,7 +35,11 @@ fn lines(reply: &Reply, lines: &mut Vec<String>) {
 /// The captured line of each command and subcommand of a version, by its name, such as `config get`.
 pub(super) fn captured(version: Version) -> BTreeMap<&'static str, &'static str> {
     let later = CAPTURED_LATER.lines().filter_map(|line| line.split_once(": "));
-    let later = later.filter(|(versions, _)| versions.split(' ').any(|name| name == version.name()));
+    let later = later.filter(|(versions, _)| {
+        versions
+            .split(' ')
+            .any(|name| name == super::recorded::recorded_name(version) || name == version.name())
+    });
     let lines = CAPTURED.lines().filter(|line| !line.starts_with('#')).chain(later.map(|(_, line)| line));
     lines.map(|line| (line.split('|').next().expect("a name"), line)).collect()
 }

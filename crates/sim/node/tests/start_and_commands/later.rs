@@ -202,7 +202,7 @@ fn dv_52_valkey_9_pauses_between_attempts_to_connect() {
             }
         }
         // Real servers 9.0.3 and 9.1.0 dial every 800 ms at this node timeout.
-        let is_paced = matches!(version, Version::Valkey90 | Version::Valkey91);
+        let is_paced = *version >= Version::Valkey90;
         assert_eq!(attempts, if is_paced { 5 } else { 40 }, "{version}");
     }
 }

@@ -14,7 +14,8 @@ const FUTURE: &str = "4102444800000";
 
 #[test]
 fn dv_91_dv_92_dv_93_dv_94_dv_95_replies_stream_and_events_are_those_of_the_servers() {
-    for (version, ..) in Version::ALL {
+    // The newest releases have some commands that their predecessors call unknown.
+    for (version, ..) in Version::ALL.iter().filter(|it| super::recorded::recorded_name(it.0) == it.1) {
         assert_replies_stream_and_events(include_str!("../data/options-later.txt"), *version);
     }
 }

@@ -21,6 +21,16 @@ pub(super) fn replies(
     replies
 }
 
+/// The name under which recordings have the replies of a version. The two newest models have the commands on keys of their
+/// predecessors.
+pub(super) fn recorded_name(version: Version) -> &'static str {
+    match version {
+        Version::Redis812 => Version::Redis8.name(),
+        Version::Valkey92 => Version::Valkey91.name(),
+        _ => version.name(),
+    }
+}
+
 /// A reply as a recording has it: that of a HELP subcommand without the descriptions, which are indented.
 pub(super) fn without_descriptions(command: &Command, mut reply: Reply) -> Reply {
     if let Reply::Array(lines) = &mut reply
@@ -77,7 +87,7 @@ pub(super) fn assert_replies_stream_and_events(recording: &str, version: Version
             command = line;
             continue;
         };
-        if versions != "all" && !versions.split(' ').any(|name| name == version.name()) {
+        if versions != "all" && !versions.split(' ').any(|name| name == recorded_name(version)) {
             continue;
         }
         let reply = if command == "sleep" {

@@ -78,6 +78,8 @@ words! {
         Expired = "expired",
         WaitingVotes = "waiting-votes",
         NoFailover = "no-failover",
+        NoData = "no-data",
+        Refused = "refused",
         MasterWithoutSlots = "master-without-slots",
     }
     VoteDenied {

@@ -1,4 +1,4 @@
-//! Every message of the 7.0.15 bus as a type: one header, one body (rules WR-2 … WR-12).
+//! Every message of the bus as a type: one header, one body (rules WR-2 … WR-12).
 //!
 //! Ids and addresses are interned, slot sets shared: building, sending and reading a message copies no names.
 //! The codec converts them to bytes.
@@ -55,11 +55,13 @@ pub enum MessageKind {
     Module = 9,
     /// A message of SPUBLISH.
     PublishShard = 10,
+    /// "You do not have my vote" (DV-137).
+    AuthNack = 11,
 }
 
 impl MessageKind {
     /// All kinds, in the order of their numbers.
-    pub const ALL: [MessageKind; 11] = [
+    pub const ALL: [MessageKind; 12] = [
         MessageKind::Ping,
         MessageKind::Pong,
         MessageKind::Meet,
@@ -71,6 +73,7 @@ impl MessageKind {
         MessageKind::MfStart,
         MessageKind::Module,
         MessageKind::PublishShard,
+        MessageKind::AuthNack,
     ];
 
     /// The name in CLUSTER INFO's statistics (rule WR-3).
@@ -87,6 +90,7 @@ impl MessageKind {
             MessageKind::MfStart => "mfstart",
             MessageKind::Module => "module",
             MessageKind::PublishShard => "publishshard",
+            MessageKind::AuthNack => "auth-nack",
         }
     }
 
@@ -195,6 +199,39 @@ pub enum Body {
     Module([u8; 8], u8, Arc<[u8]>),
     /// PUBLISHSHARD: channel and message.
     PublishShard(Arc<[u8]>, Arc<[u8]>),
+    /// FAILOVER_AUTH_NACK.
+    AuthNack(Refusal),
+}
+
+/// The body of FAILOVER_AUTH_NACK (DV-137).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Refusal {
+    /// The epoch of the refused request.
+    pub epoch: Epoch,
+    /// The number of the reason on the wire.
+    pub reason: u8,
+}
+
+impl Refusal {
+    /// The voter has only just started.
+    pub const STARTING: u8 = 1;
+    /// The request's epoch is older than the voter's.
+    pub const OLD_EPOCH: u8 = 2;
+    /// The voter has voted in this epoch.
+    pub const ALREADY_VOTED: u8 = 3;
+    /// The voter takes the candidate for a master.
+    pub const REQUESTER_IS_MASTER: u8 = 4;
+    /// The voter does not know the candidate's master.
+    pub const UNKNOWN_MASTER: u8 = 5;
+    /// The voter has not flagged that master FAIL.
+    pub const MASTER_UP: u8 = 6;
+    /// A slot of the request has an owner with a newer config epoch.
+    pub const STALE_SLOTS: u8 = 7;
+
+    /// Whether the voter may well grant the request of a new election.
+    pub fn is_about_this_election(self) -> bool {
+        [Refusal::OLD_EPOCH, Refusal::ALREADY_VOTED, Refusal::STALE_SLOTS].contains(&self.reason)
+    }
 }
 
 impl Body {
@@ -283,6 +320,7 @@ impl Message {
             Body::MfStart => MessageKind::MfStart,
             Body::Module(..) => MessageKind::Module,
             Body::PublishShard(..) => MessageKind::PublishShard,
+            Body::AuthNack(_) => MessageKind::AuthNack,
         }
     }
 
@@ -306,6 +344,7 @@ impl Message {
                     8 + channel.len() as u32 + message.len() as u32
                 }
                 Body::AuthRequest | Body::AuthAck | Body::MfStart => 0,
+                Body::AuthNack(_) => 16,
                 Body::Update(_) => 2096,
                 Body::Module(_, _, payload) => 13 + payload.len() as u32,
             }

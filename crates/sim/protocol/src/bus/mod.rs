@@ -6,5 +6,5 @@ pub mod message;
 mod names;
 
 pub use gossip::{Gossip, GossipEntries, GossipEntry, Origin, ShortEntry};
-pub use message::{Body, Extensions, Header, Heartbeat, Message, MessageKind, Update};
+pub use message::{Body, Extensions, Header, Heartbeat, Message, MessageKind, Refusal, Update};
 pub use names::AnnouncedNames;

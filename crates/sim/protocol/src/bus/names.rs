@@ -5,7 +5,7 @@ use std::sync::Arc;
 use crate::settings::Settings;
 use crate::version::{Change, Version};
 
-/// The optional names of a node, besides its hostname. An empty text or port 0 is not announced.
+/// The optional names of a node, besides its hostname. An empty text or the number 0 is not announced.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct AnnouncedNames {
     /// `cluster-announce-human-nodename`.
@@ -20,12 +20,15 @@ pub struct AnnouncedNames {
     pub client_tls_port: u16,
     /// `availability-zone`.
     pub zone: String,
+    /// `cluster-replica-priority`, which is announced and saved in the same way (DV-138).
+    pub priority: u32,
 }
 
 /// The value of one extension.
 pub(super) enum NameValue<'a> {
     Text(&'a str),
     Port(u16),
+    Number(u32),
 }
 
 /// The extension types of the names. Redis 8 uses type 4 for its secret instead (DV-2).
@@ -35,6 +38,7 @@ pub(super) const CLIENT_IPV6: u16 = 5;
 pub(super) const CLIENT_PORT: u16 = 6;
 pub(super) const CLIENT_TLS_PORT: u16 = 7;
 pub(super) const ZONE: u16 = 8;
+pub(super) const PRIORITY: u16 = 9;
 
 impl AnnouncedNames {
     /// The names that a server of this version announces with these settings; `None` if there are none.
@@ -46,6 +50,7 @@ impl AnnouncedNames {
             client_port: settings.cluster_announce_client_port,
             client_tls_port: settings.cluster_announce_client_tls_port,
             zone: settings.availability_zone.clone(),
+            priority: settings.cluster_replica_priority,
         };
         names.known_to(version).into_shared()
     }
@@ -61,6 +66,7 @@ impl AnnouncedNames {
             client_port: port(self.client_port),
             client_tls_port: port(self.client_tls_port),
             zone: text(Change::ZonesAreGossiped, &self.zone),
+            priority: if version.has(Change::PrioritiesBreakTies) { self.priority } else { 0 },
         }
     }
 
@@ -78,8 +84,11 @@ impl AnnouncedNames {
             (CLIENT_PORT, NameValue::Port(self.client_port)),
             (CLIENT_TLS_PORT, NameValue::Port(self.client_tls_port)),
             (ZONE, NameValue::Text(&self.zone)),
+            (PRIORITY, NameValue::Number(self.priority)),
         ];
-        all.into_iter().filter(|(_, value)| !matches!(value, NameValue::Text("") | NameValue::Port(0)))
+        all.into_iter().filter(|(_, value)| {
+            !matches!(value, NameValue::Text("") | NameValue::Port(0) | NameValue::Number(0))
+        })
     }
 
     /// The length of all extensions on the wire, with their headers of 8 bytes.
@@ -93,7 +102,7 @@ impl NameValue<'_> {
     pub(super) fn padded_len(&self) -> u32 {
         match self {
             NameValue::Text(text) => (text.len() as u32 + 1).next_multiple_of(8),
-            NameValue::Port(_) => 8,
+            NameValue::Port(_) | NameValue::Number(_) => 8,
         }
     }
 }

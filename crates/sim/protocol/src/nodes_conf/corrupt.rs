@@ -37,6 +37,9 @@ pub enum Damage {
     /// A migrating or importing slot without a valid node ID (NC-7).
     #[error("'{0}' is no open slot, that is [slot->-id] or [slot-<-id]")]
     OpenSlot(String),
+    /// Following the masters from this node leads back to it, which later versions refuse (DV-147).
+    #[error("the masters of {0} form a cycle")]
+    Cycle(String),
     /// No line has the flag `myself` (NC-7).
     #[error("no node has the flag myself")]
     NoMyself,

@@ -1,10 +1,11 @@
 //! The names of settings, variables, keys and options whose value is a password.
 
-const SETTINGS: [&str; 6] = [
+const SETTINGS: [&str; 7] = [
     "requirepass",
     "masterauth",
     "primaryauth",
     "tls-key-file-pass",
+    "tls-alt-key-file-pass",
     "tls-client-key-file-pass",
     "sentinel-pass",
 ];

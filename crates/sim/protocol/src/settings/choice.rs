@@ -1,5 +1,6 @@
 //! The directives whose value is one of a few words.
 
+use super::directive::Unit;
 use super::value::{Directive, Reason, SettingValue};
 
 macro_rules! choice {
@@ -19,10 +20,11 @@ macro_rules! choice {
             const CHOICES: &'static [&'static str] = &[$($word),*];
 
             fn parse(directive: &Directive, text: &str) -> Result<$name, Reason> {
-                $(if text.eq_ignore_ascii_case($word) && directive.choices.contains(&$word) {
+                let allowed = if directive.unit == Unit::YesNo { &["yes", "no"] } else { directive.choices };
+                $(if text.eq_ignore_ascii_case($word) && allowed.contains(&$word) {
                     return Ok($name::$variant);
                 })*
-                Err(Reason::NotAChoice(directive.choices))
+                Err(if directive.unit == Unit::YesNo { Reason::NotYesOrNo } else { Reason::NotAChoice(directive.choices) })
             }
 
             fn print(&self) -> String {
@@ -70,6 +72,18 @@ choice! {
         Sync = "sync",
         /// The node keeps running.
         BestEffort = "best-effort",
+    }
+}
+
+choice! {
+    /// When a replica starts no election by itself (rules CF-9, DV-139).
+    NoFailover {
+        /// It may always start one.
+        No = "no",
+        /// It never starts one.
+        Yes = "yes",
+        /// It starts none while its replication offset is 0.
+        IfEmpty = "if-empty",
     }
 }
 

@@ -62,6 +62,11 @@ const DIFFERENCES: &[(&str, Releases, Difference)] = &[
     ("hide-user-data-from-log", VALKEY, NewDefault("yes")),
     ("io-threads-do-reads", only(Release::Valkey80), NewDefault("yes")),
     ("loading-process-events-interval-bytes", releases!(Redis80), NewDefault("524288")),
+    (super::BUS_PROTECTION, releases!(Redis812), NewDefault("yes")),
+    ("repl-compression", REDIS, NewDefault("0")),
+    ("repl-compression", REDIS, Change(Changeable::AtStart)),
+    ("sanitize-dump-payload", releases!(Valkey92), Obsolete),
+    ("cluster-replica-no-failover", ALL.without(releases!(Valkey92)), YesOrNo),
     ("dynamic-hz", releases!(Valkey81), Obsolete),
     ("io-threads-do-reads", releases!(Redis80 Valkey81), Obsolete),
     ("events-per-io-thread", releases!(Valkey91), Obsolete),
@@ -107,11 +112,13 @@ const DIFFERENCES: &[(&str, Releases, Difference)] = &[
         Check(|text| require(!text.is_empty(), "cluster-config-file can't be empty")),
     ),
     ("cluster-announce-ip", releases!(Redis88), Check(address_or_hostname)),
+    ("cluster-announce-ip", releases!(Valkey92), Check(savable_address)),
     ("cluster-announce-client-ipv4", ALL, Check(ipv4)),
     ("cluster-announce-client-ipv6", ALL, Check(ipv6)),
     ("cluster-announce-human-nodename", VALKEY, Check(|text| node_name(text, ""))),
     ("cluster-announce-human-nodename", REDIS, Check(|text| node_name(text, ":"))),
     ("cluster-announce-human-nodename", releases!(Redis88), Check(strict_node_name)),
+    ("cluster-announce-human-nodename", releases!(Valkey92), Check(savable_node_name)),
     ("maxmemory", releases!(Valkey91), Check(without_overflow)),
     ("cluster-link-sendbuf-limit", releases!(Valkey91), Check(without_overflow)),
     ("slot-migration-max-failover-repl-bytes", only(Release::Valkey90), Check(unsigned)),
@@ -196,9 +203,20 @@ fn node_name(text: &str, also_refused: &str) -> Result<(), Reason> {
     require(!text.contains(is_refused), BAD_NODE_NAME)
 }
 
-fn strict_node_name(text: &str) -> Result<(), Reason> {
+fn savable_node_name(text: &str) -> Result<(), Reason> {
     require(!text.contains(|letter: char| letter.is_ascii_control()), BAD_NODE_NAME)?;
-    node_name(text, ": \"',=\\")
+    node_name(text, " \"',=\\")
+}
+
+fn strict_node_name(text: &str) -> Result<(), Reason> {
+    savable_node_name(text).and(node_name(text, ":"))
+}
+
+/// Valkey's form of [`address_or_hostname`], with its own messages.
+fn savable_address(text: &str) -> Result<(), Reason> {
+    require(text.len() < 46, "cluster-announce-ip is too long")?;
+    require(savable_node_name(text).is_ok(), "cluster-announce-ip contains invalid character")?;
+    require(address_or_hostname(text).is_ok(), "cluster-announce-ip is not a valid IP address or hostname")
 }
 
 /// Other releases take too many digits for the greatest number.

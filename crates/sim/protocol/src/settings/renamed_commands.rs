@@ -140,6 +140,17 @@ const COMMANDS: &[(Releases, &str)] = &[
         "arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget armset \
          arnext arop arring arscan arseek arset increx xnack",
     ),
+    (releases!(Redis810), "backup blmovem himport lmovem sdiffcard sunioncard"),
+    (
+        releases!(Redis812),
+        "bitconvert bitrangeintarray bitroarop bless bzmove saddex sexpire sexpireat sexpiretime spersist spexpire \
+         spexpireat spexpiretime spttl sttl zmove zmovemember",
+    ),
+    (
+        releases!(Valkey92),
+        "delex hotkeys increx phdel phget phgetall phmget phmset phpathcount phpathdel phpathexists phpathscan \
+         phprefixes phscan phset xackdel xdelex",
+    ),
     (releases!(Valkey81), "commandlog"),
     (releases!(Valkey90), "delifeq"),
     (releases!(Valkey91), "clusterscan"),

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use super::choice::{
     Allowance, AppendFsync, ConfigSaveBehavior, DisklessLoad, EndpointType, LogLevel, MaxmemoryPolicy,
-    PubsubDefault,
+    NoFailover, PubsubDefault,
 };
 use super::directive::{Changeable, Directive, DirectiveEffect, Unit};
 use super::event_classes::EventClasses;
@@ -123,8 +123,8 @@ directives! {
     "cluster-require-full-coverage" => cluster_require_full_coverage: bool = "yes", YesNo, AtRunTime, Live,
         "the cluster is down for all slots while one of them is not covered (CF-8, ST-3)";
     "cluster-replica-no-failover" or "cluster-slave-no-failover" =>
-        cluster_replica_no_failover: bool = "no", YesNo, AtRunTime, Live,
-        "this replica does not stand for election unless told to by hand (CF-9, EL-2)";
+        cluster_replica_no_failover: NoFailover = "no", Choice, AtRunTime, Live,
+        "this replica does not stand for election unless told to by hand (CF-9, EL-2, DV-139)";
     "cluster-allow-reads-when-down" => cluster_allow_reads_when_down: bool = "no", YesNo, AtRunTime, Live,
         "reads are served while the cluster is down (CF-10, RD-6)";
     "cluster-allow-pubsubshard-when-down" =>
@@ -174,6 +174,9 @@ directives! {
     "cluster-slot-migration-write-pause-timeout" =>
         cluster_slot_migration_write_pause_timeout: i64 = "10000", Milliseconds(0, I64), AtRunTime, DataPath,
         "how long the source of a slot migration pauses writes at most (DV-60)" since Redis86 -;
+    "cluster-replica-priority" => cluster_replica_priority: u32 = "0", Count(0, I32), AtRunTime, Live,
+        "of replicas with the same offset, the one with the lowest value starts its election first (DV-138)"
+        since - Valkey92;
     "cluster-databases" => cluster_databases: i32 = "1", Count(1, I32), AtStart, Live,
         "how many databases a cluster has (DV-57)" since - Valkey90;
     "availability-zone" => availability_zone: String = "", Text, AtRunTime, Live,

@@ -1,95 +1,118 @@
 //! The releases that a simulated node can be, with their facts.
-//!
-//! Facts with a value, such as the RDB version, are exhaustive matches, so the compiler names each for a new version.
 
 use std::fmt;
 
+use super::known::KnownSeries;
 use super::{Change, ServerFamily};
 use crate::flags::NodeFlags;
 
-/// A version of Redis or Valkey: Redis before Valkey, older before newer. Each models one release, and stands in for the
-/// releases nearest to it. Later releases of rcsim may add versions.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
-#[repr(u8)]
-pub enum Version {
+/// A release of Redis or Valkey, with the model that simulates it. The order is Redis before Valkey, and older before newer.
+///
+/// Each constant is the release that a model was made from. Another release, such as `valkey-9.1.5`, behaves like its
+/// model, but has its own RDB version, settings and fixes. Later releases of rcsim may add constants.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Version {
+    /// The index of its model in [`Version::ALL`].
+    model: u8,
+    /// The major, minor and patch number.
+    numbers: [u8; 3],
+}
+
+#[expect(non_upper_case_globals, reason = "users write them like the variants of an enum")]
+impl Version {
     /// Redis 7.0.15.
-    Redis70,
+    pub const Redis70: Version = Version { model: 0, numbers: [7, 0, 15] };
     /// Redis 7.2.11.
-    Redis72,
+    pub const Redis72: Version = Version { model: 1, numbers: [7, 2, 11] };
     /// Redis 7.4.7.
-    Redis74,
+    pub const Redis74: Version = Version { model: 2, numbers: [7, 4, 7] };
     /// Redis 8.6.2, which rcsim assumes if the user names no version.
-    #[default]
-    Redis8,
+    pub const Redis8: Version = Version { model: 3, numbers: [8, 6, 2] };
+    /// Redis 8.12.2.
+    pub const Redis812: Version = Version { model: 4, numbers: [8, 12, 2] };
     /// Valkey 8.1.1.
-    Valkey81,
+    pub const Valkey81: Version = Version { model: 5, numbers: [8, 1, 1] };
     /// Valkey 9.0.3.
-    Valkey90,
+    pub const Valkey90: Version = Version { model: 6, numbers: [9, 0, 3] };
     /// Valkey 9.1.0.
-    Valkey91,
+    pub const Valkey91: Version = Version { model: 7, numbers: [9, 1, 0] };
+    /// Valkey 9.2.2.
+    pub const Valkey92: Version = Version { model: 8, numbers: [9, 2, 2] };
 }
 
 impl Version {
-    /// All versions with their names in scenarios, and the releases that they model.
+    /// All models with their names in scenarios, and the releases that they were made from.
     pub const ALL: &'static [(Version, &'static str, &'static str)] = &[
         (Version::Redis70, "redis-7.0", "Redis 7.0.15"),
         (Version::Redis72, "redis-7.2", "Redis 7.2.11"),
         (Version::Redis74, "redis-7.4", "Redis 7.4.7"),
         (Version::Redis8, "redis-8", "Redis 8.6.2"),
+        (Version::Redis812, "redis-8.12", "Redis 8.12.2"),
         (Version::Valkey81, "valkey-8.1", "Valkey 8.1.1"),
         (Version::Valkey90, "valkey-9.0", "Valkey 9.0.3"),
         (Version::Valkey91, "valkey-9.1", "Valkey 9.1.0"),
+        (Version::Valkey92, "valkey-9.2", "Valkey 9.2.2"),
     ];
-
-    /// The version that the rule book describes, and that has no [`Change`]. It was the default before rcsim 0.8.
-    #[doc(hidden)]
-    pub const BASELINE: Version = Version::Redis70;
 
     /// The oldest and the newest version, one of each family. They stand in for a version that is not known.
     pub const EXTREMES: [Version; 2] = [Version::ALL[0].0, Version::ALL[Version::ALL.len() - 1].0];
 
-    /// The first release that this version stands for: major and minor number.
-    const fn first_release(self) -> (u32, u32) {
-        match self {
-            Version::Redis70 => (7, 0),
-            Version::Redis72 => (7, 2),
-            Version::Redis74 => (7, 4),
-            Version::Redis8 => (8, 0),
-            Version::Valkey81 => (8, 1),
-            Version::Valkey90 => (9, 0),
-            Version::Valkey91 => (9, 1),
-        }
+    /// The position of its model in [`Version::ALL`].
+    #[inline]
+    pub const fn index(self) -> usize {
+        self.model as usize
     }
 
-    /// The version that simulates a release, given as major and minor number. Releases that are older than all simulated
-    /// ones get the oldest version of their family.
-    pub fn of_release(family: ServerFamily, release: (u32, u32)) -> Version {
-        let versions = || Version::ALL.iter().map(|row| row.0).filter(|version| version.family() == family);
-        let nearest = versions().rfind(|version| version.first_release() <= release);
-        nearest.or(versions().next()).expect("each family has a version")
+    /// The release that its model was made from.
+    pub const fn model(self) -> Version {
+        Version::ALL[self.index()].0
     }
 
-    /// Whether this version's family has no newer version.
+    /// The major, minor and patch number of the release.
+    pub const fn release(self) -> [u32; 3] {
+        [self.numbers[0] as u32, self.numbers[1] as u32, self.numbers[2] as u32]
+    }
+
+    /// The major and minor number of the release.
+    pub const fn series(self) -> (u32, u32) {
+        (self.numbers[0] as u32, self.numbers[1] as u32)
+    }
+
+    /// The release with these numbers, simulated by the model of this one.
+    pub(super) fn with_numbers(self, numbers: [u32; 3]) -> Version {
+        Version { numbers: numbers.map(|number| u8::try_from(number).unwrap_or(u8::MAX)), ..self }
+    }
+
+    /// The model that simulates a series. Those that are older than all models get the oldest one of their family.
+    pub fn of_release(family: ServerFamily, series: (u32, u32)) -> Version {
+        // This model is the only one whose name has no minor number.
+        let first = |model: &Version| if *model == Version::Redis8 { (8, 0) } else { model.series() };
+        let models = || Version::ALL.iter().map(|row| row.0).filter(|model| model.family() == family);
+        let nearest = models().rfind(|model| first(model) <= series);
+        nearest.or(models().next()).expect("each family has a model")
+    }
+
+    /// Whether this version's family has no newer model.
     pub fn is_newest(self) -> bool {
-        self == Version::of_release(self.family(), (u32::MAX, u32::MAX))
+        self.model() == Version::newest(self.family())
+    }
+
+    /// Whether two releases differ at most in their patch numbers.
+    pub fn is_of_same_series(self, other: Version) -> bool {
+        self.family() == other.family() && self.series() == other.series()
     }
 
     /// Whether the release of this version's family with these numbers may have settings that rcsim does not know.
     pub fn is_unmeasured_release(self, numbers: [u32; 3]) -> bool {
-        super::release::Release::is_unmeasured(self.family(), numbers)
+        super::Release::is_unmeasured(self.family(), numbers)
     }
 
-    /// Whether a series of this version's family is newer than all measured ones.
-    pub fn is_after_measured_series(self, series: (u32, u32)) -> bool {
-        series > super::release::Release::newest(self.family()).series()
-    }
-
-    /// The version's name in scenarios.
+    /// The name of its model. `to_string` gives the name of the release.
     pub const fn name(self) -> &'static str {
-        Version::ALL[self as usize].1
+        Version::ALL[self.index()].1
     }
 
-    /// The version of this name.
+    /// The model of this name.
     pub fn named(name: &str) -> Option<Version> {
         Version::ALL.iter().find(|(_, known, _)| *known == name).map(|(version, ..)| *version)
     }
@@ -102,104 +125,118 @@ impl Version {
         }
     }
 
-    /// The number that a server of this version gives as its own, and the one that it gives as that of Redis.
-    pub const fn numbers(self) -> (&'static str, &'static str) {
-        match self {
-            Version::Redis70 => ("7.0.15", "7.0.15"),
-            Version::Redis72 => ("7.2.11", "7.2.11"),
-            Version::Redis74 => ("7.4.7", "7.4.7"),
-            Version::Redis8 => ("8.6.2", "8.6.2"),
-            Version::Valkey81 => ("8.1.1", "7.2.4"),
-            Version::Valkey90 => ("9.0.3", "7.2.4"),
-            Version::Valkey91 => ("9.1.0", "7.2.4"),
-        }
+    /// The number that a simulated node gives as its own, which is that of its model, and the one that it gives as that of
+    /// Redis.
+    pub fn numbers(self) -> (&'static str, &'static str) {
+        let (_, own) = Version::ALL[self.index()].2.split_once(' ').expect("a vendor and a number");
+        (own, if self.family() == ServerFamily::Valkey { "7.2.4" } else { own })
     }
 
-    /// The flags by which a node tells what it understands (DV-2, DV-25).
-    pub const fn announced_flags(self) -> NodeFlags {
-        let light = NodeFlags::LIGHT_PUBLISH.0 | NodeFlags::LIGHT_MODULE.0;
-        match self {
-            Version::Redis70 | Version::Redis72 | Version::Redis74 | Version::Redis8 => NodeFlags::NONE,
-            Version::Valkey81 => NodeFlags(light),
-            Version::Valkey90 | Version::Valkey91 => NodeFlags(light | NodeFlags::EXTENSIONS.0),
-        }
+    /// The flags by which a node tells what it understands (DV-2, DV-25, DV-137).
+    pub fn announced_flags(self) -> NodeFlags {
+        let mut flags = NodeFlags::NONE;
+        flags.set(NodeFlags::LIGHT_PUBLISH | NodeFlags::LIGHT_MODULE, self.has(Change::PublishIsShort));
+        flags.set(NodeFlags::EXTENSIONS, self.has(Change::LinksKnowExtensions));
+        flags.set(NodeFlags::HEARS_REFUSALS, self.has(Change::RefusalsAreSent));
+        flags
     }
 
-    /// The version of the snapshots that it writes (DV-68).
-    pub const fn snapshots(self) -> u16 {
-        match self {
-            Version::Redis70 => 10,
-            Version::Redis74 => 12,
-            Version::Redis8 => 13,
-            Version::Redis72 | Version::Valkey81 => 11,
-            Version::Valkey90 | Version::Valkey91 => 80,
-        }
+    /// The version of the snapshots that it writes (DV-68). A series that rcsim does not know gets that of the one before.
+    pub fn snapshots(self) -> u16 {
+        KnownSeries::nearest(self).snapshots
+    }
+
+    /// Whether rcsim knows the series, and so its RDB version.
+    pub fn is_known(self) -> bool {
+        KnownSeries::find(self.family(), self.series()).is_some()
     }
 
     /// Whether this version reads snapshots of this version: older ones, but Valkey none of those that only Redis writes
     /// (DV-68).
-    pub const fn reads_snapshots(self, version: u16) -> bool {
-        let newest = match self {
-            // No simulated node writes this one. It is accepted so that rcsim can read the data of a real Redis 8.8.
-            Version::Redis8 => 14,
-            Version::Redis70
-            | Version::Redis72
-            | Version::Redis74
-            | Version::Valkey81
-            | Version::Valkey90
-            | Version::Valkey91 => self.snapshots(),
-        };
+    pub fn reads_snapshots(self, version: u16) -> bool {
         let only_redis = version > Version::Valkey81.snapshots() && version < Version::Valkey90.snapshots();
-        version <= newest && !(only_redis && matches!(self.family(), ServerFamily::Valkey))
+        version <= self.snapshots() && !(only_redis && self.family() == ServerFamily::Valkey)
     }
 
-    /// Whether a replica of this version reads the snapshot that a master sends it. Valkey sends old ones to old
-    /// replicas since 9.0 (DV-68).
-    pub const fn syncs_from(self, master: Version) -> bool {
-        let sent = if self.snapshots() == master.snapshots() { master } else { master.for_old_replicas() };
-        self.reads_snapshots(sent.snapshots())
+    /// Whether a replica of this version reads the snapshot that a master sends it (DV-68).
+    pub fn syncs_from(self, master: Version) -> bool {
+        // Redis does not tell its master which release it is.
+        let announced = if self.family() == ServerFamily::Valkey { self.series() } else { (0, 0) };
+        self.reads_snapshots(master.format_for_replica(announced).snapshots())
     }
 
-    /// The version whose RDB format this one sends to older replicas (DV-68).
-    pub const fn for_old_replicas(self) -> Version {
-        if self.has(Change::RdbSignatureIsValkey) { Version::Valkey81 } else { self }
+    /// The version whose RDB format this one sends to a replica that has announced this series. Since 9.0, Valkey sends an
+    /// older replica the newest format that it reads (DV-68).
+    pub fn format_for_replica(self, announced: (u32, u32)) -> Version {
+        let readable = Version::of_release(ServerFamily::Valkey, announced);
+        let adapts = self.has(Change::RdbSignatureIsValkey) && readable.snapshots() < self.snapshots();
+        if adapts { readable } else { self }
     }
 
     /// The version's vendor.
+    #[inline]
     pub const fn family(self) -> ServerFamily {
-        match self {
-            Version::Redis70 | Version::Redis72 | Version::Redis74 | Version::Redis8 => ServerFamily::Redis,
-            Version::Valkey81 | Version::Valkey90 | Version::Valkey91 => ServerFamily::Valkey,
-        }
+        if self.model < Version::Valkey81.model { ServerFamily::Redis } else { ServerFamily::Valkey }
     }
 
     /// Whether this version has a change, and so differs from Redis 7.0.15 in that point.
-    #[inline]
+    #[inline(always)]
     pub const fn has(self, change: Change) -> bool {
-        Change::ALL[change as usize].versions.contains(self)
+        let info = &Change::ALL[change as usize];
+        // Most changes have no patch releases, and the compiler then drops this loop.
+        let mut patches = info.patches;
+        while let [(family, [major, minor, patch]), rest @ ..] = patches {
+            if self.numbers[0] == *major && self.numbers[1] == *minor && self.family() as u8 == *family as u8
+            {
+                return self.numbers[2] >= *patch;
+            }
+            patches = rest;
+        }
+        info.versions.contains(self)
     }
 
-    /// The version that a user means by `Valkey 9.1`, `redis:7.4.7` or `7.4`. Another release is none, even if a version
-    /// stands in for it: results would carry a name that was not simulated.
+    /// The model that a user means by `Valkey 9.1`, `redis:7.4.7` or `7.4`. Other releases are
+    /// [`Version::without_own_model`].
     pub fn typed(text: &str) -> Option<Version> {
         let text = text.trim().to_ascii_lowercase();
-        let is_meant = |version: &Version| {
-            let number = match text.strip_prefix(version.server()) {
-                Some(rest) => rest.trim_start_matches(['-', '_', ' ', ':']),
-                None if text.contains('.') => &text,
-                None => return false,
-            };
-            let release = version.numbers().0;
-            release == number || release.strip_prefix(number).is_some_and(|rest| rest.starts_with('.'))
+        let number_for = |version: &Version| match text.strip_prefix(version.server()) {
+            Some(rest) => Some(rest.trim_start_matches(['-', '_', ' ', ':'])),
+            None => text.contains('.').then_some(&*text),
         };
+        let is_meant = |version: &Version| {
+            let rest = number_for(version).and_then(|number| version.numbers().0.strip_prefix(number));
+            rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
+        };
+        let is_its_name =
+            |version: &Version| version.name().split_once('-').map(|it| it.1) == number_for(version);
         let meant: Vec<Version> = Version::ALL.iter().map(|row| row.0).filter(is_meant).collect();
-        // `redis-7` could be either of two.
-        if meant.len() == 1 { meant.first().copied() } else { None }
+        // `redis-7` could be any of three, whereas `redis-8` is the name of one.
+        if let [only] = meant[..] { Some(only) } else { meant.into_iter().find(is_its_name) }
     }
 }
 
+impl Default for Version {
+    fn default() -> Version {
+        Version::Redis8
+    }
+}
+
+/// The shortest name that means this release: `redis-8`, `redis-8.8` or `valkey-9.1.5`.
 impl fmt::Display for Version {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.name())
+        let [major, minor, patch] = self.release();
+        if *self == self.model() {
+            f.write_str(self.name())
+        } else if patch == super::patch_meant_by(self.family(), (major, minor)) {
+            write!(f, "{}-{major}.{minor}", self.server())
+        } else {
+            write!(f, "{}-{major}.{minor}.{patch}", self.server())
+        }
+    }
+}
+
+impl fmt::Debug for Version {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Display::fmt(self, f)
     }
 }

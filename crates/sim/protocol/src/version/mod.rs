@@ -1,9 +1,10 @@
 //! The server versions that a node can be, and all that differs between them.
 //!
 //! The file `table` has each [`Change`] once, with the versions that have it. Code asks `has(Change::…)` where it decides;
-//! without a change it behaves as Redis 7.0.15. The file `facts` has what differs by a value.
+//! without a change it behaves as Redis 7.0.15. The files `facts` and `known` have what differs by a value.
 
 mod facts;
+mod known;
 pub(crate) mod release;
 mod series;
 mod table;
@@ -11,8 +12,13 @@ mod table;
 use crate::rule::{Rule, RuleSet};
 
 pub use facts::Version;
+use known::KnownSeries;
+use release::Release;
 pub use series::Series;
 pub use table::Change;
+
+/// The version that the rule book describes, and that has no [`Change`]. It was the default before rcsim 0.8.
+pub const BASELINE: Version = Version::Redis70;
 
 /// The vendor of the server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -40,9 +46,39 @@ impl ServerFamily {
 }
 
 impl Version {
-    /// [`Version::of_release`] for a number as servers print it, such as `7.2.4`. A missing part counts as 0.
+    /// The version of a server that prints this number, such as `7.2.4`. A missing part counts as 0.
     pub fn of_numbers(family: ServerFamily, release: &str) -> Version {
-        Version::of_release(family, parse_series(release))
+        Version::of_exact_release(family, parse_numbers(release))
+    }
+
+    /// The version of a release that rcsim has found somewhere. It is the model itself if the two would run alike, so that
+    /// reports and saved scenarios name a release only where that matters.
+    pub fn of_exact_release(family: ServerFamily, numbers: [u32; 3]) -> Version {
+        let model = Version::of_release(family, (numbers[0], numbers[1]));
+        let facts = |it: Version| (it.snapshots(), it.is_known(), Release::of(it));
+        let differs = |it: &Version| {
+            facts(*it) != facts(model)
+                || Change::ALL.iter().any(|row| it.has(row.change) != model.has(row.change))
+        };
+        Version::with_release(family, numbers).filter(differs).unwrap_or(model)
+    }
+
+    /// The newest known release that fits a floating tag, such as `8` or `9.1`. A number that is left out is `u32::MAX`.
+    pub fn newest_up_to(family: ServerFamily, series: (u32, u32)) -> Version {
+        match KnownSeries::up_to(family, series) {
+            Some(known) if series.1 == u32::MAX || known.newest[..2] == [series.0, series.1] => {
+                Version::of_exact_release(family, known.newest)
+            }
+            _ => Version::of_exact_release(family, [series.0, series.1, 0]),
+        }
+    }
+
+    /// The release with these numbers, if its series is known or is newer than all known ones.
+    fn with_release(family: ServerFamily, numbers: [u32; 3]) -> Option<Version> {
+        let series = (numbers[0], numbers[1]);
+        let may_exist =
+            KnownSeries::find(family, series).is_some() || series > Version::newest(family).series();
+        may_exist.then(|| Version::of_release(family, series).with_numbers(numbers))
     }
 
     /// [`Version::of_numbers`] for a server whose `--version` prints this product, `Redis` or `Valkey`, and release.
@@ -64,41 +100,54 @@ impl Version {
         }
     }
 
-    /// The version that stands in for a release which is not simulated, such as `valkey-9.2` or `valkey:8.1.3`. Whoever
-    /// uses it must tell the user, with [`Version::stand_in_warning`].
-    pub fn stand_in_for(text: &str) -> Option<Version> {
-        use ServerFamily::{Redis, Valkey};
-        const OTHER_SERIES: [(ServerFamily, (u32, u32)); 5] =
-            [(Redis, (8, 0)), (Redis, (8, 2)), (Redis, (8, 4)), (Redis, (8, 8)), (Valkey, (8, 0))];
+    /// The release that a name such as `redis-8.8` or `valkey:9.1.5` means, if no model was made from it. Whoever uses it
+    /// must tell the user, with [`Version::stand_in_warning`].
+    pub fn without_own_model(text: &str) -> Option<Version> {
         let (family, numbers) = parse_release(text)?;
-        let ([major, minor] | [major, minor, _]) = numbers[..] else { return None };
-        let series = (major, minor);
-        let version = Version::of_release(family, series);
-        let is_known =
-            parse_series(version.numbers().0) == series || OTHER_SERIES.contains(&(family, series));
-        let is_later = series > release::Release::newest(family).series();
-        ((is_known || is_later) && Version::typed(text).is_none()).then_some(version)
+        let numbers = match numbers[..] {
+            [major, minor] => [major, minor, patch_meant_by(family, (major, minor))],
+            [major, minor, patch] => [major, minor, patch],
+            _ => return None,
+        };
+        Version::with_release(family, numbers).filter(|version| *version != version.model())
     }
 
-    /// Whether a name such as `valkey-9.2`, `redis-8.6.7` or `redis-8` may mean a release whose settings rcsim does not
+    /// Whether a name such as `valkey-9.3`, `redis-8.6.7` or `redis-8` may mean a release whose settings rcsim does not
     /// know. The name of a series means its measured release.
     #[doc(hidden)]
     pub fn may_be_unmeasured(text: &str) -> bool {
         let Some((family, numbers)) = parse_release(text) else { return false };
         let number = |index: usize, missing: u32| numbers.get(index).copied().unwrap_or(missing);
-        release::Release::is_unmeasured(family, [number(0, 0), number(1, u32::MAX), number(2, 0)])
+        Release::is_unmeasured(family, [number(0, 0), number(1, u32::MAX), number(2, 0)])
     }
 
-    /// [`Version::typed`], or else [`Version::stand_in_for`].
+    /// [`Version::typed`], or else [`Version::without_own_model`].
     pub fn typed_or_stand_in(text: &str) -> Option<Version> {
-        Version::typed(text).or_else(|| Version::stand_in_for(text))
+        Version::typed(text).or_else(|| Version::without_own_model(text))
     }
 
-    /// What a user must know who has named a release that only has a stand-in.
-    pub fn stand_in_warning(text: &str) -> Option<String> {
-        let (_, name, release) = Version::ALL[Version::stand_in_for(text)? as usize];
-        Some(format!("there is no model of {text}: simulated nodes behave like {release} ({name})"))
+    /// Whether this name also stands for the other version. That of a series does so for its patch releases.
+    pub fn covers(self, other: Version) -> bool {
+        let names_series = self.release()[2] == patch_meant_by(self.family(), self.series());
+        self == other || (names_series && self.is_of_same_series(other))
     }
+
+    /// What a user must know about a release that no model was made from.
+    pub fn stand_in_warning(self) -> Option<String> {
+        let (model, name, release) = Version::ALL[self.index()];
+        let own = match self.is_known() {
+            true => ", apart from the RDB version, the settings and the fixes that rcsim knows",
+            false => "",
+        };
+        (self != model).then(|| {
+            format!("there is no model of {self}: simulated nodes behave like {release} ({name}){own}")
+        })
+    }
+}
+
+/// The patch release that the name of a series means: the one whose settings were measured, or else the first.
+fn patch_meant_by(family: ServerFamily, series: (u32, u32)) -> u32 {
+    Release::of_series(family, series).map_or(0, Release::patch)
 }
 
 /// The family and the numbers in a name such as `valkey:8.1.3`.
@@ -110,13 +159,19 @@ fn parse_release(text: &str) -> Option<(ServerFamily, Vec<u32>)> {
     Some((family, numbers.map(|number| number.parse().ok()).collect::<Option<_>>()?))
 }
 
-/// The major and minor number of a release such as `7.2.4`. A missing part counts as 0.
-fn parse_series(release: &str) -> (u32, u32) {
-    let mut numbers = release.split('.').map(|number| number.parse().unwrap_or(0));
-    (numbers.next().unwrap_or(0), numbers.next().unwrap_or(0))
+/// The numbers of a release such as `7.2.4` or `9.2.0-rc1`. A missing part counts as 0.
+fn parse_numbers(release: &str) -> [u32; 3] {
+    let mut numbers = release.split(['.', '-']).map(|number| number.parse().unwrap_or(0));
+    std::array::from_fn(|_| numbers.next().unwrap_or(0))
 }
 
-/// A set of versions, one bit for each.
+/// The major and minor number of such a release.
+fn parse_series(release: &str) -> (u32, u32) {
+    let [major, minor, _] = parse_numbers(release);
+    (major, minor)
+}
+
+/// A set of models, one bit for each.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct VersionSet(u16);
 
@@ -126,7 +181,7 @@ impl VersionSet {
     /// A version and the later versions of its family.
     const fn since(first: Version) -> VersionSet {
         let mut bits = 0;
-        let mut index = first as usize;
+        let mut index = first.index();
         while index < Version::ALL.len() && Version::ALL[index].0.family() as u8 == first.family() as u8 {
             bits |= 1 << index;
             index += 1;
@@ -148,7 +203,7 @@ impl VersionSet {
     /// Whether the version is in the set.
     #[inline]
     pub const fn contains(self, version: Version) -> bool {
-        self.0 & (1 << version as u8) != 0
+        self.0 & (1 << version.index()) != 0
     }
 }
 
@@ -159,8 +214,10 @@ pub struct ChangeInfo {
     pub change: Change,
     /// The rule of `docs/rules` that describes it.
     pub rule: &'static str,
-    /// The versions that have it.
+    /// The models that have it.
     pub versions: VersionSet,
+    /// The patch releases that have brought it to their series. In such a series, they decide instead of the model.
+    pub patches: &'static [(ServerFamily, [u8; 3])],
     /// The description of the change.
     pub says: &'static str,
 }
@@ -202,7 +259,7 @@ mod tests {
     #[test]
     fn every_version_is_found_by_its_name_and_stands_in_its_place() {
         for (index, (version, name, _)) in Version::ALL.iter().enumerate() {
-            assert_eq!(*version as usize, index);
+            assert_eq!(version.index(), index);
             assert_eq!(Version::named(name), Some(*version));
         }
         assert_eq!(Version::named("redis-6"), None);
@@ -211,8 +268,8 @@ mod tests {
     #[test]
     fn the_description_the_number_and_the_settings_of_a_version_are_those_of_one_release() {
         for (index, (version, name, description)) in Version::ALL.iter().enumerate() {
-            assert_eq!((*version as usize, Version::typed(name)), (index, Some(*version)));
-            let release = release::Release::of(*version);
+            assert_eq!((version.index(), Version::typed(name)), (index, Some(*version)));
+            let release = Release::of(*version);
             assert_eq!(*description, release.to_string());
             assert_eq!(*description, format!("{} {}", release.vendor(), version.numbers().0));
         }
@@ -264,24 +321,78 @@ mod tests {
         let with = |change| -> Vec<&str> {
             Version::ALL.iter().filter(|row| row.0.has(change)).map(|row| row.1).collect()
         };
-        assert_eq!(with(Change::HeadersAskForExtensions), ["redis-7.2", "redis-7.4", "redis-8"]);
+        assert_eq!(
+            with(Change::HeadersAskForExtensions),
+            ["redis-7.2", "redis-7.4", "redis-8", "redis-8.12"]
+        );
         assert_eq!(
             with(Change::ForeignKeysAreDeleted),
-            ["redis-8", "valkey-8.1", "valkey-9.0", "valkey-9.1"]
+            ["redis-8", "redis-8.12", "valkey-8.1", "valkey-9.0", "valkey-9.1", "valkey-9.2"]
         );
         assert_eq!(with(Change::ResetMasterKeepsShard), ["valkey-9.0"]);
     }
 
     #[test]
     fn a_later_release_gets_the_newest_model_and_may_have_other_settings() {
-        let stand_ins = ["valkey-9.2", "redis-8.10.2", "redis-7.3"].map(Version::stand_in_for);
-        assert_eq!(stand_ins, [Some(Version::Valkey91), Some(Version::Redis8), None]);
-        for unmeasured in ["valkey-9.2", "valkey-9.1.5", "redis-8.6.7", "redis-8.2", "redis-8"] {
+        let models = ["valkey-9.3", "redis-8.10.2", "redis-7.3"].map(Version::without_own_model);
+        assert_eq!(
+            models.map(|it| it.map(Version::model)),
+            [Some(Version::Valkey92), Some(Version::Redis8), None]
+        );
+        for unmeasured in ["valkey-9.3", "valkey-9.1.5", "redis-8.6.7", "redis-8.2", "redis-8"] {
             assert!(Version::may_be_unmeasured(unmeasured), "{unmeasured}");
         }
         for measured in ["valkey-9.1", "redis-8.6.2", "redis-7.0.11", "redis-7.4"] {
             assert!(!Version::may_be_unmeasured(measured), "{measured}");
         }
+    }
+
+    fn release(name: &str) -> Version {
+        Version::typed_or_stand_in(name).expect(name)
+    }
+
+    #[test]
+    fn the_name_of_a_release_is_read_and_printed_unchanged() {
+        for name in
+            ["redis-8", "redis-8.2", "redis-8.8", "redis-8.8.6", "redis-8.12", "valkey-9.1.5", "valkey-10.0"]
+        {
+            assert_eq!(release(name).to_string(), name);
+        }
+        assert_eq!(["Redis 8", "redis-8.6", "redis:8.6.2"].map(release), [Version::Redis8; 3]);
+    }
+
+    #[test]
+    fn dv_68_the_rdb_version_is_that_of_the_release() {
+        let loads = |reader, writer| release(reader).reads_snapshots(release(writer).snapshots());
+        for (reader, writer) in
+            [("redis-8.6", "redis-8.8"), ("redis-8.8", "redis-8.12"), ("valkey-9.1.5", "valkey-9.2")]
+        {
+            assert!(!loads(reader, writer) && loads(writer, reader), "{reader} {writer}");
+        }
+        assert!(loads("redis-7.4", "redis-8.2"));
+        assert_eq!(
+            [(0, 0), (9, 1), (9, 2)].map(|it| Version::Valkey92.format_for_replica(it).snapshots()),
+            [11, 80, 81]
+        );
+    }
+
+    #[test]
+    fn a_patch_release_has_a_fix_only_from_the_number_that_brought_it_to_its_series() {
+        let has = |name| release(name).has(Change::OverdueLinksAreRenewed);
+        assert_eq!(
+            ["valkey-9.1", "valkey-9.1.3", "valkey-9.1.4", "valkey-9.2"].map(has),
+            [false, false, true, true]
+        );
+        assert!(!release("valkey-9.2.1").has(Change::OnlyFreshFailForces));
+    }
+
+    #[test]
+    fn a_floating_tag_means_the_newest_known_release() {
+        let meant = |family, series| Version::newest_up_to(family, series).to_string();
+        assert_eq!(meant(ServerFamily::Valkey, (9, 1)), "valkey-9.1.5");
+        assert_eq!(meant(ServerFamily::Redis, (8, u32::MAX)), "redis-8.12");
+        assert_eq!(meant(ServerFamily::Redis, (6, 2)), "redis-7.0");
+        assert_eq!(meant(ServerFamily::Redis, (8, 14)), "redis-8.14");
     }
 
     #[test]
@@ -293,7 +404,7 @@ mod tests {
             (Redis, (8, 10), Version::Redis8),
             (Valkey, (7, 2), Version::Valkey81),
             (Valkey, (9, 0), Version::Valkey90),
-            (Valkey, (9, 2), Version::Valkey91),
+            (Valkey, (9, 3), Version::Valkey92),
         ] {
             assert_eq!(Version::of_release(family, release), expected, "{family:?} {release:?}");
         }

@@ -1,6 +1,6 @@
 //! The releases of Redis and Valkey whose settings were measured.
 //!
-//! A simulated [`Version`] models one of them. It also stands in for its neighbours, so a scenario may use their settings.
+//! A [`Version`] has the settings of its series. If those were not measured, a scenario may use the ones of its neighbours.
 
 use std::fmt;
 
@@ -21,6 +21,10 @@ pub enum Release {
     Redis86,
     /// Redis 8.8.
     Redis88,
+    /// Redis 8.10.
+    Redis810,
+    /// Redis 8.12.
+    Redis812,
     /// Valkey 8.0.
     Valkey80,
     /// Valkey 8.1.
@@ -29,34 +33,39 @@ pub enum Release {
     Valkey90,
     /// Valkey 9.1.
     Valkey91,
+    /// Valkey 9.2.
+    Valkey92,
 }
 
 /// Each release with the major, minor and patch number of the measured server.
-const MEASURED: [(Release, [u32; 3]); 10] = [
+const MEASURED: [(Release, [u32; 3]); 13] = [
     (Release::Redis70, [7, 0, 15]),
     (Release::Redis72, [7, 2, 11]),
     (Release::Redis74, [7, 4, 7]),
     (Release::Redis80, [8, 0, 2]),
     (Release::Redis86, [8, 6, 2]),
     (Release::Redis88, [8, 8, 0]),
+    (Release::Redis810, [8, 10, 5]),
+    (Release::Redis812, [8, 12, 2]),
     (Release::Valkey80, [8, 0, 1]),
     (Release::Valkey81, [8, 1, 1]),
     (Release::Valkey90, [9, 0, 3]),
     (Release::Valkey91, [9, 1, 0]),
+    (Release::Valkey92, [9, 2, 2]),
 ];
 
 impl Release {
-    /// The release that a simulated version models.
-    pub const fn of(version: Version) -> Release {
-        match version {
-            Version::Redis70 => Release::Redis70,
-            Version::Redis72 => Release::Redis72,
-            Version::Redis74 => Release::Redis74,
-            Version::Redis8 => Release::Redis86,
-            Version::Valkey81 => Release::Valkey81,
-            Version::Valkey90 => Release::Valkey90,
-            Version::Valkey91 => Release::Valkey91,
-        }
+    /// The measured release whose settings a version has: that of its series, or else that of its model.
+    pub fn of(version: Version) -> Release {
+        let of_series = |version: Version| Release::of_series(version.family(), version.series());
+        of_series(version)
+            .or_else(|| of_series(version.model()))
+            .expect("each model is of a measured release")
+    }
+
+    /// The measured release of a series.
+    pub(super) fn of_series(family: ServerFamily, series: (u32, u32)) -> Option<Release> {
+        Releases::ALL.iter().find(|it| it.family() == family && it.series() == series)
     }
 
     /// The series of a server whose `--version` prints this product and release; `None` if it was not measured.
@@ -84,8 +93,8 @@ impl Release {
     /// The newest measured release of a family.
     pub const fn newest(family: ServerFamily) -> Release {
         match family {
-            ServerFamily::Redis => Release::Redis88,
-            ServerFamily::Valkey => Release::Valkey91,
+            ServerFamily::Redis => Release::Redis812,
+            ServerFamily::Valkey => Release::Valkey92,
         }
     }
 
@@ -151,16 +160,16 @@ impl Releases {
         Releases((2 << last as u8) - (1 << first as u8))
     }
 
-    /// The releases that a simulated version stands for.
-    pub const fn of(version: Version) -> Releases {
-        match version {
-            Version::Redis8 => Releases::since(Release::Redis80),
-            Version::Redis70
-            | Version::Redis72
-            | Version::Redis74
-            | Version::Valkey81
-            | Version::Valkey90
-            | Version::Valkey91 => Releases::only(Release::of(version)),
+    /// The releases whose settings and commands a version may have. The name `redis-8` does not say which series it means,
+    /// and neither do we know the settings of a series between two measured ones.
+    pub fn of(version: Version) -> Releases {
+        let own = Release::of(version);
+        if version == Version::Redis8 {
+            Releases::between(Release::Redis80, Release::Redis810)
+        } else if version.series() < own.series() {
+            Releases::between(Release::Redis80, own)
+        } else {
+            Releases::only(own)
         }
     }
 

@@ -1,7 +1,7 @@
 //! The changes of real releases, which may lie between two simulated versions.
 
 use super::release::Release;
-use super::{Change, ServerFamily, Version, parse_series};
+use super::{Change, Version, parse_numbers};
 
 /// The changes of the cluster protocol in which older releases differ from the version that stands in for them. A row has
 /// that version, and the first series that agrees with it.
@@ -36,27 +36,26 @@ const DIFFERENCES: &[(Version, (u32, u32), &[Change])] = &[
     ),
 ];
 
-/// The release series of a server, such as Valkey 8.0. A simulated node has that of the release which it models.
+/// The release series of a server, such as Valkey 8.0. A simulated node has its own, unless that is older than its model.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Series {
     version: Version,
     /// The major and minor number.
     numbers: (u32, u32),
-    /// The patch number decides only which known bugs are fixed.
+    /// The patch number decides which known bugs are fixed.
     patch: u32,
 }
 
 impl Series {
     /// The series of a server whose `--version` prints this product, `Redis` or `Valkey`, and release.
     pub fn of_server(product: &str, release: &str) -> Series {
-        let numbers = parse_series(release);
-        let patch = release.split(['.', '-']).nth(2).and_then(|number| number.parse().ok()).unwrap_or(0);
-        Series { version: Version::of_release(ServerFamily::of_product(product), numbers), numbers, patch }
+        let [major, minor, patch] = parse_numbers(release);
+        Series { version: Version::of_server(product, release), numbers: (major, minor), patch }
     }
 
     /// `Redis` or `Valkey`.
     pub const fn vendor(self) -> &'static str {
-        Release::of(self.version).vendor()
+        Release::newest(self.version.family()).vendor()
     }
 
     /// The major, minor and patch number of the server.
@@ -64,7 +63,7 @@ impl Series {
         [self.numbers.0, self.numbers.1, self.patch]
     }
 
-    /// The simulated version that is closest to it.
+    /// The version that simulates it.
     pub const fn version(self) -> Version {
         self.version
     }
@@ -81,7 +80,7 @@ impl Series {
     /// answer is that of its version.
     pub fn has(self, change: Change) -> bool {
         let differs = DIFFERENCES.iter().any(|(version, first, changes)| {
-            *version == self.version && self.numbers < *first && changes.contains(&change)
+            *version == self.version.model() && self.numbers < *first && changes.contains(&change)
         });
         self.version.has(change) != differs
     }
@@ -89,15 +88,18 @@ impl Series {
 
 impl From<Version> for Series {
     fn from(version: Version) -> Series {
-        let release = Release::of(version);
-        Series { version, numbers: release.series(), patch: release.patch() }
+        // The node of an older series has the bugs of its model.
+        let is_older = version.series() < version.model().series();
+        let [major, minor, patch] = if is_older { version.model() } else { version }.release();
+        Series { version, numbers: (major, minor), patch }
     }
 }
 
 impl From<Release> for Series {
     fn from(release: Release) -> Series {
         let numbers = release.series();
-        Series { version: Version::of_release(release.family(), numbers), numbers, patch: release.patch() }
+        let version = Version::of_exact_release(release.family(), [numbers.0, numbers.1, release.patch()]);
+        Series { version, numbers, patch: release.patch() }
     }
 }
 
@@ -108,8 +110,9 @@ mod tests {
     #[test]
     fn a_release_without_atomic_migration_has_the_commands_of_an_earlier_version() {
         let releases = [("Redis", "8.0.2"), ("Redis", "8.4.0"), ("Valkey", "8.0.1")];
-        let versions = releases
-            .map(|(product, release)| Series::of_server(product, release).version_with_its_commands());
+        let versions = releases.map(|(product, release)| {
+            Series::of_server(product, release).version_with_its_commands().model()
+        });
         assert_eq!(versions, [Version::Redis74, Version::Redis8, Version::Valkey81]);
     }
 

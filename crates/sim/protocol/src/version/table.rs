@@ -2,9 +2,10 @@
 //!
 //! A row has the name of the change, the rule that describes it, the Redis versions and the Valkey versions that have it,
 //! and its description. Versions are written as `-` (none), `Valkey81` (since 8.1) or `(Valkey81 until Valkey90)` (since
-//! 8.1, and gone again in 9.0). So a new version behaves like its predecessor until a row says otherwise.
+//! 8.1, and gone again in 9.0). So a new version behaves like its predecessor until a row says otherwise. A row may end
+//! with `+`, a vendor, and the patch releases that have brought the change to their series.
 
-use super::{ChangeInfo, Version, VersionSet};
+use super::{ChangeInfo, ServerFamily, Version, VersionSet};
 
 macro_rules! versions {
     (-) => {
@@ -19,7 +20,7 @@ macro_rules! versions {
 }
 
 macro_rules! changes {
-    ($($change:ident $rule:literal $redis:tt $valkey:tt $says:literal)*) => {
+    ($($change:ident $rule:literal $redis:tt $valkey:tt $says:literal $(+ $family:ident $($patch:expr),+;)?)*) => {
         /// A behaviour that differs from Redis 7.0.15.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
         #[repr(u8)]
@@ -33,6 +34,7 @@ macro_rules! changes {
                 change: Change::$change,
                 rule: $rule,
                 versions: VersionSet::of_families(versions!($redis), versions!($valkey)),
+                patches: &[$($((ServerFamily::$family, $patch)),+)?],
                 says: $says,
             },)*];
         }
@@ -81,6 +83,7 @@ changes! {
     ShardsVoteAnyTime      "DV-41" -       Valkey81 "A voter need not wait between two votes for the same shard."
     StartingMasterIsSilent "DV-42" -       Valkey91 "A master does not vote while it waits after its start."
     RefusedLearnOwners     "DV-43" -       Valkey90 "A candidate that is refused for old claims is told the owner."
+        + Valkey [8, 0, 5], [8, 1, 2];
     MeetIsRepeated         "DV-9"  -       Valkey81 "MEET is sent again to a node that has opened no link to me for long."
     OpenSlotsFollowShards  "DV-12" -       Valkey81 "The mark of an open slot points to the new master after a failover at the other end."
     SetslotReplicatesFirst "DV-23" -       Valkey81 "SETSLOT takes effect when the replicas have it."
@@ -94,7 +97,7 @@ changes! {
     StrangerIsBound        "DV-9"  -       Valkey81 "The link of a stranger that sent MEET belongs to its record at once."
     ShardsStayTogether     "DV-22" -       Valkey81 "A node without slots follows the owner of its shard; so does an empty master."
     MovedSlotsAreClaimed   "DV-69" Redis72 Valkey81 "A slot that changes hands counts as claimed by its new owner."
-    StaleRolesAreIgnored   "DV-8"  -       Valkey81 "A packet with an old role is not read on."
+    StaleRolesAreIgnored   "DV-8"  Redis812 Valkey81 "A packet with an old role is not read on."
     SuccessorHasSlots      "DV-8"  Redis72 Valkey90 "The successor of a demoted master has the slots at once."
     StateComesFirst        "DV-70" -       Valkey90 "The cluster state is brought up to date before elections are looked at."
     MasterEndsStream       "DV-71" -       Valkey90 "A replica that others make a master stops replicating."
@@ -140,6 +143,7 @@ changes! {
     ResetMasterKeepsShard  "DV-46" -       (Valkey90 until Valkey91) "CLUSTER RESET SOFT of a master keeps its shard ID."
     HeadersAskForExtensions "DV-2" Redis72 -        "A node asks for extensions in the message flags of each header."
     SenderEpochDatesRole   "DV-8"  Redis72 Valkey91 "A role is stale if the known config epoch of the sender is newer than the packet's."
+        + Valkey [9, 0, 5];
     MasterEpochDatesRole   "DV-8"  -       Valkey81 "A role is stale if the known config epoch of the named master is newer than the packet's."
     SuccessorMustBeReplica "DV-8"  -       Valkey81 "The successor of a demoted master is ignored if it is already known as a master."
     ReplicasShareShardId   "DV-1"  Redis72 -        "A replica's shard ID must be that of its direct master, and changes with it."
@@ -178,6 +182,46 @@ changes! {
     InfoCountsSyncAttempts "DV-119" Redis8 -        "INFO replication counts connection attempts and the time without a replication link."
     InfoShowsDualChannel   "DV-119" -      Valkey81 "INFO replication has the fields about dual-channel replication."
 
+    // Elections and roles since Valkey 9.1.0 and Redis 8.8.
+    RefusalsAreSent        "DV-137" -      Valkey92 "A voter tells a candidate why it refuses, and one that can no longer win starts again."
+    VotesCountOnce         "DV-137" -      Valkey92 "A vote counts only after the request, and only once for each voter."
+    PrioritiesBreakTies    "DV-138" -      Valkey92 "Of replicas with the same offset, the one with the lower cluster-replica-priority has the better rank."
+    SettingsActAtOnce      "DV-140" -      Valkey92 "Allowing failovers, or changing cluster-require-full-coverage, acts in the same turn."
+    OnlyFreshFailForces    "DV-141" -      Valkey92 "The best replica forces the vote only while its FAIL flag is at most two node timeouts old."
+        + Valkey [9, 1, 5], [9, 2, 2];
+    MasterFailedEnds       "DV-142" -      Valkey92 "A replica stops announcing its master's failure when that master recovers or is no longer its master."
+        + Valkey [9, 1, 3];
+    HandOverObeysNoFailover "DV-143" -     Valkey92 "A master that shuts down does not hand over to a replica with the flag nofailover."
+        + Valkey [9, 0, 8], [9, 1, 4];
+    OverdueLinksAreRenewed "DV-144" -      Valkey92 "A link is reopened when its PING has had no PONG for one node timeout, even if other data arrives."
+        + Valkey [8, 0, 13], [8, 1, 12], [9, 0, 8], [9, 1, 4];
+    BumpOvertakesEqual     "DV-145" -      Valkey92 "A bump without votes overtakes every known config epoch, also an equal one."
+    GossipedAddressIsSaved "DV-146" -      Valkey92 "An address that is learned by gossip is saved in the same turn."
+    CyclesAreRefused       "DV-147" -      Valkey92 "A claim that would close a cycle of replicas is ignored."
+        + Valkey [8, 1, 13], [9, 0, 9], [9, 1, 5], [9, 2, 1];
+    SavedCyclesStopStart   "DV-147" -      Valkey92 "A node does not start with a cycle of replicas in its nodes.conf."
+        + Valkey [8, 1, 13], [9, 0, 9], [9, 1, 5], [9, 2, 2];
+    ReplicasRefuseSlots    "DV-148" -      Valkey92 "A replica refuses to add, delete or flush slots."
+        + Valkey [8, 0, 14], [8, 1, 13], [9, 0, 9], [9, 1, 5];
+    RolelessBecomeReplicas "DV-149" -      Valkey92 "A node without a role that names a master is recorded as a replica."
+        + Valkey [9, 0, 8], [9, 1, 4];
+    HandshakesDoNotGossip  "DV-149" -      Valkey92 "Gossip on a link with a handshake record counts only if the sender's ID is known."
+        + Valkey [8, 1, 13], [9, 0, 9], [9, 1, 5];
+    MasterlessReplicaFollows "DV-149" -    Valkey92 "A replica without a known master follows a node that claims unassigned slots."
+        + Valkey [8, 0, 13], [8, 1, 12], [9, 0, 8], [9, 1, 4];
+    ClientAddressesAreChecked "DV-2" -     Valkey92 "A client address that is no IP address is ignored, and so is the secret of Redis 8."
+        + Valkey [8, 0, 13], [8, 1, 12], [9, 0, 8], [9, 1, 4];
+    SetslotRunsInTransactions "DV-23" -    Valkey92 "Inside a transaction or a script, SETSLOT does not wait for the replicas."
+        + Valkey [8, 0, 14], [8, 1, 13], [9, 0, 9], [9, 1, 5];
+    PausedImportsMayFail   "DV-59" -       Valkey92 "The target of a slot migration survives its failure while writes are paused."
+        + Valkey [9, 0, 8], [9, 1, 4];
+    TornTransactionIsCut   "DV-152" -      Valkey92 "An append-only file that ends inside a transaction is cut before its MULTI."
+        + Valkey [8, 0, 11], [8, 1, 10], [9, 0, 6], [9, 1, 2];
+    RefusedWriteFailsFetch "DV-60" Redis812 -       "An import fails if its target refuses a write, and is retried once the target has enough replicas."
+    ResetFlushIsPropagated "DV-153" Redis812 -      "CLUSTER RESET of a replica sends FLUSHALL to its append-only file and its own replicas."
+    MovedReplicaIsEmpty    "DV-150" Redis812 -      "A replica that moves to another shard has offset 0, and counts as never connected."
+    SubReplicaFollowsMaster "DV-151" Redis812 -     "A replica of a replica follows the master above after any heartbeat."
+
     // Replication and RDB files.
     RdbChannel             "DV-29" Redis8  -        "With repl-rdb-channel, a replica buffers the writes during a diskless full sync."
     DualChannel            "DV-29" -       Valkey81 "With dual-channel replication, a replica buffers the writes during a diskless full sync."
@@ -204,6 +248,7 @@ changes! {
     WaitsAreFlaggedBlocking "DV-90" Redis74 Valkey81 "WAIT and WAITAOF have the flag blocking, and scripts may call WAITAOF."
     SinterstoreOverwrites  "DV-90" Redis74 Valkey81 "The destination of SINTERSTORE has the key flag OW."
     LoadingNodesShowCluster "DV-90" -      Valkey81 "CLUSTER INFO, MYID, MYSHARDID and NODES run while the node loads."
+    LoadingNodesShowTable  "DV-90" Redis812 -       "The CLUSTER subcommands that read the node table run while the node loads."
     StaleNodesServeScripts "DV-90" -       Valkey90 "SCRIPT EXISTS, FLUSH and SHOW run on a replica with stale data."
     ClientReplyAbortsMulti "DV-90" -       Valkey90 "CLIENT REPLY is refused inside a transaction."
     BusyNodesGreetClients  "DV-90" -       Valkey91 "SELECT and the CLIENT subcommands that set up a connection run while a script is busy."

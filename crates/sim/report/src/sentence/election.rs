@@ -157,11 +157,13 @@ fn manual_failover(event: &Event, names: &Names) -> Sentence {
 /// A replica that cannot start an election, waits or gives up.
 fn cannot_failover(why: CannotFailover) -> Sentence {
     let (symbol, interest, verb, rest) = match why {
-        CannotFailover::DataAge { .. } | CannotFailover::NoFailover => {
+        CannotFailover::DataAge { .. } | CannotFailover::NoFailover | CannotFailover::NoData => {
             (Symbol::Down, Interest::Story, "cannot", "start an election")
         }
         CannotFailover::MasterWithoutSlots => (Symbol::Down, Interest::Detail, "cannot", "start an election"),
-        CannotFailover::Expired => (Symbol::Down, Interest::Story, "abandons", "its election"),
+        CannotFailover::Expired | CannotFailover::Refused => {
+            (Symbol::Down, Interest::Story, "abandons", "its election")
+        }
         CannotFailover::WaitingDelay => (Symbol::Rest, Interest::Detail, "waits", "to start its election"),
         CannotFailover::WaitingVotes => (Symbol::Rest, Interest::Detail, "waits", "for votes"),
     };

@@ -34,6 +34,12 @@ fn in_words(doubt: &Doubt, run: &Summary) -> Option<(String, String)> {
             format!("{id} starts another version, and the version before it is only assumed"),
             r#"give "cluster" the "version" that it runs today, or add --set version=…"#,
         ),
+        Doubt::UnknownFormat(version) => (
+            format!(
+                "rcsim does not know whether {version} and the other releases of this run load each other's files"
+            ),
+            "give each version its binary, with --server VERSION=PATH",
+        ),
         Doubt::IdleNemesis { has_begun: false } => {
             ("the run ended before the first random fault".to_owned(), "run for longer")
         }

@@ -4,7 +4,7 @@ use rcsim_observe::impact::DownCause;
 use rcsim_observe::summary::ProgramRun;
 use rcsim_observe::{Doubt, EventKind, FaultExecution, FaultLedger, Summary};
 use rcsim_scenario::{Entry, FaultTimes, MemberRole, Origin, Scenario};
-use rcsim_world::World;
+use rcsim_world::{Servers, World};
 
 use crate::applications::have_missed_faults;
 use crate::everything::ORDERLY_EXPECTATIONS;
@@ -34,6 +34,7 @@ pub(crate) fn doubts(
     all.extend((options.until_ns.is_none() && lacks_cluster(run)).then_some(Doubt::NoCluster));
     all.extend(have_missed_faults(world, &run.applications).then_some(Doubt::UntestedPrograms));
     all.extend(unknown_old_version(plan));
+    all.extend(unknown_format(world));
     all.extend(idle_nemesis(plan, run));
     if !expected.accepts_no_failover {
         all.extend(missing_failover(plan, run));
@@ -57,6 +58,16 @@ fn unknown_old_version(plan: &Scenario) -> Option<Doubt> {
     let is_unknown = cluster.assumes_version() && !plan.node_names().iter().all(has_own);
     let id = upgrade.part_of.as_ref().map_or(&upgrade.id, |part| &part.parent);
     (is_unknown && !plan.is_generated()).then(|| Doubt::UnknownOldVersion(id.clone()))
+}
+
+/// A model can only guess the RDB version of a release that is newer than rcsim. That matters if it meets another series.
+fn unknown_format(world: &World) -> Option<Doubt> {
+    let plan = world.scenario();
+    let versions = Servers::versions_in(plan);
+    let unknown = *versions.iter().find(|it| !it.is_known())?;
+    let meets_other = versions.iter().any(|it| !it.is_of_same_series(unknown));
+    let is_guessed = |node: &String| versions.iter().any(|it| world.binaries().is_simulated(node, *it));
+    (meets_other && plan.node_names().iter().any(is_guessed)).then_some(Doubt::UnknownFormat(unknown))
 }
 
 /// Each random fault may be without effect, but not all of them. Whether faults have met a user's program is another doubt.

@@ -330,10 +330,9 @@ fn a_service_that_is_not_understood_is_named_and_is_not_said_to_be_no_node() {
 
 #[test]
 fn a_start_that_depends_on_the_machine_or_on_an_earlier_start_is_refused() {
-    let on_host =
-        "services: {a: {image: redis, network_mode: host, command: --cluster-enabled yes --bind 192.0.2.1}}";
+    let on_host = "services: {a: {image: redis:8.6, network_mode: host, command: --cluster-enabled yes --bind 192.0.2.1}}";
     assert_refused(on_host, "only starts on a machine that has the address 192.0.2.1");
-    let text = "services: {a: {image: redis, volumes: ['./a:/data'], command: --cluster-enabled yes}}";
+    let text = "services: {a: {image: redis:8.6, volumes: ['./a:/data'], command: --cluster-enabled yes}}";
     let refused = import(text, &[("a/nodes.conf", "vars currentEpoch 1 lastVoteEpoch 0\n")], None);
     assert!(refused.is_err_and(|said| said.contains("would not start with its /data/nodes.conf")));
 }

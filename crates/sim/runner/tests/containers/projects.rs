@@ -15,7 +15,7 @@ fn a_script_may_ask_servers_outside_the_cluster() {
          {by_address} --cluster-yes\nredis-cli -u redis://a ping\n{CREATE}"
     );
     let others = format!(
-        "  d: {node}\n  e: {node}\n  f: {node}\n  cache: {{image: redis}}\n  db: {{image: postgres}}\n{}",
+        "  d: {node}\n  e: {node}\n  f: {node}\n  cache: {{image: redis:8.6}}\n  db: {{image: postgres}}\n{}",
         scripted("init", "redis:7.4", &script)
     );
     let text = three("redis:7.4", "", "", &others);
@@ -120,7 +120,7 @@ fn a_dockerfile_may_have_a_target_and_here_documents() {
     let imported = accepted("services: {a: {build: {target: node}}}", &[("Dockerfile", dockerfile)]);
     assert!(imported.scenario.to_json().contains("7000"));
     let inline =
-        r#"services: {a: {build: {dockerfile_inline: "FROM redis"}, command: --cluster-enabled yes}}"#;
+        r#"services: {a: {build: {dockerfile_inline: "FROM redis:8.6"}, command: --cluster-enabled yes}}"#;
     assert_eq!(accepted(inline, &[]).scenario.node_names(), ["a"]);
 }
 
@@ -142,7 +142,7 @@ fn modules_and_acl_files_are_checked() {
 fn assumptions_about_the_machine_are_noted_and_mistakes_for_docker_are_errors() {
     let single = |address: &str| {
         format!(
-            "services: {{a: {{image: redis, ports: ['6379:6379', '16379:16379'], \
+            "services: {{a: {{image: redis:8.6, ports: ['6379:6379', '16379:16379'], \
              command: --cluster-enabled yes --cluster-announce-ip {address}}}}}"
         )
     };
@@ -154,7 +154,7 @@ fn assumptions_about_the_machine_are_noted_and_mistakes_for_docker_are_errors() 
     let created = |address: &str| {
         single(address).replace(
             "services: {",
-            "services: {init: {image: redis, command: redis-cli -h a cluster addslots 1}, ",
+            "services: {init: {image: redis:8.6, command: redis-cli -h a cluster addslots 1}, ",
         )
     };
     assert_noted(&created("192.168.7.7"), &[], "192.168.7.7 is assumed");
@@ -172,16 +172,16 @@ fn assumptions_about_the_machine_are_noted_and_mistakes_for_docker_are_errors() 
 #[test]
 fn an_image_is_built_once_for_all_services_that_name_it_unless_the_build_fails() {
     let text = "services: {a: {build: ., image: own}, b: {image: 'own:latest'}}";
-    let files = [("Dockerfile", "FROM redis\nCMD [\"--cluster-enabled\", \"yes\"]\n")];
+    let files = [("Dockerfile", "FROM redis:8.6\nCMD [\"--cluster-enabled\", \"yes\"]\n")];
     assert_eq!(accepted(text, &files).scenario.node_names(), ["a", "b"]);
     for (dockerfile, reason) in [
         ("FROM valkey/valkey\nRUN chown -R redis:redis /data", "no user redis"),
-        ("FROM redis\nCOPY r.conf /", "COPY does not find r.conf"),
+        ("FROM redis:8.6\nCOPY r.conf /", "COPY does not find r.conf"),
     ] {
         let said = import(text, &[("Dockerfile", dockerfile)], None).expect_err(dockerfile);
         assert!(said.contains(reason), "{said}");
     }
-    let siblings = "services: {n1: {image: redis, command: --cluster-enabled yes}, n2: {image: own}}";
+    let siblings = "services: {n1: {image: redis:8.6, command: --cluster-enabled yes}, n2: {image: own}}";
     assert_refused(siblings, "cannot tell whether \"n2\" is a node");
 }
 
@@ -202,11 +202,11 @@ fn an_unknown_image_with_only_the_variables_of_grokzen_is_taken_for_a_fork() {
 #[test]
 fn keys_that_the_docker_engine_refuses_are_errors() {
     assert_refused(&three("redis", "", "sysctls: [vm.overcommit_memory=1]", ""), "belongs to the machine");
-    let shared = "  d: {image: redis, command: --port 7 --cluster-enabled yes, network_mode: 'service:a', ports: ['7:7']}\n";
+    let shared = "  d: {image: redis:8.6, command: --port 7 --cluster-enabled yes, network_mode: 'service:a', ports: ['7:7']}\n";
     assert_refused(&three("redis", "", "", shared), "conflicts with the network of another container");
     let file = |subnet: &str, address: &str| {
         format!(
-            "services: {{a: {{image: redis, command: --cluster-enabled yes, networks: {{n: {{ipv4_address: {address}}}}}}}}}\n\
+            "services: {{a: {{image: redis:8.6, command: --cluster-enabled yes, networks: {{n: {{ipv4_address: {address}}}}}}}}}\n\
              networks: {{n: {{ipam: {{config: [{{subnet: {subnet}}}]}}}}}}"
         )
     };

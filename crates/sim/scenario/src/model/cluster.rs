@@ -41,8 +41,7 @@ object! {
         pub version: Version = with_default("version", r#""redis-8""#, r#""valkey-9.1""#),
         /// rcsim fills this in if nobody has named a version, so that a saved scenario still calls its `version` assumed.
         pub assumed_version: Option<Version> = optional(ASSUMED_VERSION, r#""redis-8""#),
-        /// The releases without a model of their own that a `version` has named. rcsim fills this in, so that reports and
-        /// saved scenarios keep their names.
+        /// In a scenario that rcsim 0.7 has saved, the releases for which its versions stood in. Reports repeat them.
         pub releases: Vec<String> = optional("releases", r#"["valkey-9.2"]"#).of(ValueKind::List(0, &ValueKind::Text)),
         /// Safeguards to switch off on all nodes, which then differ from real servers. `rcsim rules` lists them.
         pub without: RuleSet = with_default("without", "[]", r#"["one-vote-per-epoch"]"#),

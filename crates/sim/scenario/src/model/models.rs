@@ -6,15 +6,12 @@ use rcsim_protocol::phrases::enumerated;
 use super::{Profile, Scenario};
 
 impl Scenario {
-    /// The simulated servers: `redis-8 (assumed)`, `redis-7.4; redis-8 on n4`, or `valkey-9.1 (the nearest model of valkey-9.2)`.
+    /// The simulated servers: `redis-8 (assumed)`, `redis-7.4; redis-8 on n4`, or `redis-8.8 (on the model redis-8)`.
     pub fn versions_in_words(&self) -> String {
         let cluster = &self.cluster;
-        let named = |version: Version| {
-            let meant = cluster.releases.iter().filter(|it| Version::stand_in_for(it) == Some(version));
-            match Vec::from_iter(meant.cloned()) {
-                meant if meant.is_empty() => version.to_string(),
-                meant => format!("{version} (the nearest model of {})", enumerated(&meant, "and")),
-            }
+        let named = |version: Version| match version == version.model() {
+            true => version.to_string(),
+            false => format!("{version} (on the model {})", version.name()),
         };
         let assumed = if cluster.assumes_version() { " (assumed)" } else { "" };
         let mut parts = vec![named(cluster.version) + assumed];
@@ -29,6 +26,9 @@ impl Scenario {
             if !parts.contains(&later) {
                 parts.push(later);
             }
+        }
+        if !cluster.releases.is_empty() {
+            parts.push(format!("saved as the nearest model of {}", enumerated(&cluster.releases, "and")));
         }
         parts.join("; ")
     }

@@ -1,7 +1,7 @@
 //! The whole scenario.
 
 use rcsim_observe::RunHarm;
-use rcsim_protocol::{Gather, Version};
+use rcsim_protocol::Gather;
 
 use super::{Reading, Vocabulary, did_you_mean};
 use crate::code;
@@ -85,12 +85,6 @@ fn complete(scenario: &mut Scenario, root: &TreeNode) {
     }
     scenario.complete_stated_defaults(root);
     scenario.complete_fork_time(root);
-    let named = crate::redis_conf::texts_of("version", root).into_iter().map(str::to_owned);
-    for release in named.filter(|text| Version::stand_in_for(text).is_some()) {
-        if !scenario.cluster.releases.contains(&release) {
-            scenario.cluster.releases.push(release);
-        }
-    }
     for host in std::mem::take(&mut scenario.hosts) {
         scenario.add_host(&host);
     }

@@ -175,7 +175,9 @@ fn names_model(text: Option<&str>, known: &[(&str, &str)]) -> bool {
 }
 
 fn warn_of_stand_in(node: &TreeNode, diagnostics: &mut Diagnostics) {
-    if let Some(message) = node.text().and_then(Version::stand_in_warning) {
+    if let Some(message) =
+        node.text().and_then(Version::without_own_model).and_then(Version::stand_in_warning)
+    {
         let help = "to run the release itself, give its binary with --server".to_owned();
         diagnostics.warning(code::STAND_IN, node.place, message).at(&node.pointer).help(help);
     }

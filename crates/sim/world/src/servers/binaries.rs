@@ -118,7 +118,8 @@ impl Binaries {
         }
         if known_release.is_none() {
             self.add_note(format!(
-                "rcsim does not know {server}, and assumes the defaults and known weaknesses of {closest}."
+                "rcsim does not know {server}, and assumes the defaults and known weaknesses of {}.",
+                closest.name()
             ));
         }
         if is_upgrade && previous_binary.is_some_and(|previous| previous.identity().sha256 == identity.sha256)
@@ -297,6 +298,10 @@ impl Binaries {
         let node = host;
         let report = Box::default();
         self.error.get_or_insert(ServerError::Failed { node, at_ns: now.0, cause, log, report });
+    }
+
+    pub(crate) fn servers(&self) -> &Servers {
+        &self.servers
     }
 
     pub(crate) fn has_failed(&self) -> bool {

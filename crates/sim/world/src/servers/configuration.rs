@@ -106,8 +106,10 @@ impl Configuration {
 
     /// Lets a server start whose bus would need TLS, which is not simulated. A setting of the scenario overrides this.
     pub(super) fn open_bus(&mut self) {
-        self.lines
-            .insert(DEFAULTS.len(), (rcsim_process_api::BUS_PROTECTION.to_owned(), vec!["no".to_owned()]));
+        self.lines.insert(
+            DEFAULTS.len(),
+            (rcsim_protocol::settings::BUS_PROTECTION.to_owned(), vec!["no".to_owned()]),
+        );
     }
 
     /// Adds those of the settings that only binaries get. The binary itself judges them.

@@ -20,8 +20,9 @@ pub(super) fn check_all_binaries_are_used(servers: &Servers, scenario: &Scenario
         )));
     }
     let versions = used_versions(scenario);
-    if let Some((unused, _)) = servers.for_versions.iter().find(|(version, _)| !versions.contains(version)) {
-        let versions = versions.iter().map(|version| version.name()).collect::<Vec<_>>().join(", ");
+    let is_used = |given: Version| versions.iter().any(|it| given.covers(*it));
+    if let Some((unused, _)) = servers.for_versions.iter().find(|(version, _)| !is_used(*version)) {
+        let versions = versions.iter().map(Version::to_string).collect::<Vec<_>>().join(", ");
         return Err(ServerError::Refused(format!(
             "a server binary is given for the version {unused}, but no node of the scenario has that version: \
              choose one of {versions}, or give the binary for all nodes"

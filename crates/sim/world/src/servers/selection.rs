@@ -146,7 +146,10 @@ impl Servers {
     /// The binary of a node to which the scenario gives this version; `None` for the model.
     pub fn binary_for(&self, node: &str, version: Version) -> Option<&Arc<dyn Binary>> {
         let of_node = self.for_nodes.iter().find(|(name, _)| **name == *node).map(|(_, binary)| binary);
-        let of_version = self.for_versions.iter().find(|(it, _)| *it == version).map(|(_, binary)| binary);
+        // Without a binary of its own, a patch release gets the one of its series.
+        let exact = self.for_versions.iter().find(|(it, _)| *it == version);
+        let of_version = exact.or_else(|| self.for_versions.iter().find(|(it, _)| it.covers(version)));
+        let of_version = of_version.map(|(_, binary)| binary);
         of_node.or(of_version).or(self.for_all.as_ref())
     }
 
@@ -200,7 +203,7 @@ impl Servers {
     }
 }
 
-/// The simulated version that is closest to the release of a binary.
+/// The version that simulates the release of a binary.
 pub fn closest_version(binary: &dyn Binary) -> Version {
     Version::of_server(&binary.identity().product, &binary.identity().release)
 }

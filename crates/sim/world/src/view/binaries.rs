@@ -25,6 +25,11 @@ impl<'a> BinariesView<'a> {
         self.io.binaries.has_failed()
     }
 
+    /// Whether the model simulates a node while it has this version.
+    pub fn is_simulated(self, node: &str, version: rcsim_protocol::Version) -> bool {
+        self.io.binaries.servers().binary_for(node, version).is_none()
+    }
+
     /// The first reason why a binary could not be simulated.
     pub fn error(self) -> Option<ServerError> {
         self.io.binaries.error(|| self.report())

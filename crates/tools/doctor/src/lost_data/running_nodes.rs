@@ -11,8 +11,12 @@ pub(super) fn findings(state: &ClusterState) -> Vec<Finding> {
     let mut findings: Vec<Finding> =
         (0..state.nodes.len()).filter_map(|node| unlinked_replica(state, node)).collect();
     for rivals in &state.rivals {
+        let loser = match rivals.winner(state) {
+            None => " with the same epoch, and one of them",
+            Some(_) => ", and the one with the older epoch",
+        };
         let evidence = format!(
-            "{} both claim {}, and the one with the older epoch deletes its keys when they hear each other",
+            "{} both claim {}{loser} deletes its keys when they hear each other",
             state.names(&rivals.nodes),
             slots_text(&rivals.slots)
         );

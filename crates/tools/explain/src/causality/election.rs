@@ -82,7 +82,7 @@ fn reason_to_stand(past: &Past<'_>) -> Option<usize> {
             event,
             Event::ManualFailoverCaughtUp { .. }
                 | Event::ManualFailoverRequested { .. }
-                | Event::CannotFailover { why: CannotFailover::Expired }
+                | Event::CannotFailover { why: CannotFailover::Expired | CannotFailover::Refused }
         )
     });
     master_failed(past).max(other)
@@ -94,7 +94,8 @@ fn cannot_failover(why: CannotFailover, past: &Past<'_>) -> Vec<usize> {
     let reasons = match why {
         CannotFailover::DataAge { .. } => {
             // Its previous elections may have lasted until its data was too old.
-            let tried = here(|event| matches!(event, Event::CannotFailover { why: CannotFailover::Expired }));
+            let tried =
+                here(|event| matches!(event, Event::CannotFailover { why } if why.is_lost_election()));
             [without_stream(past), tried.filter(|tried| Some(*tried) > failed)]
         }
         CannotFailover::WaitingDelay => return scheduled(past).into_iter().collect(),
@@ -103,7 +104,8 @@ fn cannot_failover(why: CannotFailover, past: &Past<'_>) -> Vec<usize> {
             [here(|event| matches!(event, Event::SlotsMoved { .. } | Event::Reconfigured { .. })), None]
         }
         CannotFailover::NoFailover => [None, None],
-        CannotFailover::Expired => return expired(past),
+        CannotFailover::NoData => [without_stream(past), None],
+        CannotFailover::Expired | CannotFailover::Refused => return expired(past),
     };
     // Requests only count after the failure of the master.
     reasons.into_iter().flatten().chain(failed).collect()

@@ -56,7 +56,16 @@ fn of_lost_writes(
     if is_of_restart && of_restart(run, harm, owner, first_ns) {
         return;
     }
-    harm.how.push(format!("{} ({})", class.sentence(), class.word()));
+    harm.how.push(match class {
+        // The sentence of the class sounds like one late reply, but this lasts for as long as nobody tells the old master.
+        LossCause::LastWords => {
+            format!(
+                "the old master and its successor both served the slots, and the successor kept them ({})",
+                class.word()
+            )
+        }
+        _ => format!("{} ({})", class.sentence(), class.word()),
+    });
     let when = match harm.kind {
         HarmKind::LostWrites { count: 1, .. } => format!("it was acknowledged at {}", run.time(last_ns)),
         _ if first_ns / 1_000_000 == last_ns / 1_000_000 => {

@@ -13,7 +13,7 @@ mod wording;
 
 use std::collections::BTreeSet;
 
-use rcsim_observe::reason::{CannotFailover, ManualFailoverKind};
+use rcsim_observe::reason::ManualFailoverKind;
 use rcsim_observe::{Event, Names, Place};
 use rcsim_protocol::{Gather, NodeIx, SharedSort};
 
@@ -312,5 +312,5 @@ impl<'a> Replica<'a> {
 
 /// Whether the event forbids an election for a lasting reason.
 fn is_blocked(event: &Event) -> bool {
-    matches!(event, Event::CannotFailover { why } if !why.is_waiting() && *why != CannotFailover::Expired)
+    matches!(event, Event::CannotFailover { why } if !why.is_waiting() && !why.is_lost_election())
 }

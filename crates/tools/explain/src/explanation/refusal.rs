@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use rcsim_observe::reason::{CannotFailover, Ignored, VoteDenied};
+use rcsim_observe::reason::{Ignored, VoteDenied};
 use rcsim_observe::{Event, EventKind, Place, Record};
 use rcsim_protocol::{Gather, NodeIx};
 
@@ -138,7 +138,7 @@ pub(super) fn latest(run: RecordedRun<'_>, refusals: &[usize]) -> Vec<usize> {
 /// The priority of a refusal in a list that must be shortened: one that ends an attempt comes before one that repeats.
 pub(super) fn weight(event: &Event) -> u8 {
     match event {
-        Event::CannotFailover { why } if *why != CannotFailover::Expired => 3,
+        Event::CannotFailover { why } if !why.is_lost_election() => 3,
         Event::VoteDenied { .. }
         | Event::ManualFailoverTimedOut
         | Event::SyncAborted { .. }

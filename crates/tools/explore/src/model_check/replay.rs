@@ -46,10 +46,11 @@ const WITHIN_TURN: u64 = 20_000;
 /// The number of seeds that are tried. A seed decides the node IDs and the election delays.
 const SEEDS: u64 = 4;
 /// The messages that the replay steers.
-const STEERED: [MessageKind; 5] = [
+const STEERED: [MessageKind; 6] = [
     MessageKind::Fail,
     MessageKind::AuthRequest,
     MessageKind::AuthAck,
+    MessageKind::AuthNack,
     MessageKind::Update,
     MessageKind::Pong,
 ];
@@ -360,7 +361,7 @@ impl<'a> Attempt<'a> {
             "cluster": {
                 "masters": self.setup.masters(),
                 "replicas": 1,
-                "version": behaviour.version.name(),
+                "version": behaviour.version.to_string(),
                 "without": behaviour.without.iter().map(|rule| rule.name()).collect::<Vec<_>>(),
                 "settings": {
                     "cluster-node-timeout": duration(NODE_TIMEOUT),

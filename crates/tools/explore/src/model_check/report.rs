@@ -63,7 +63,7 @@ impl ModelChecked {
         json!({
             "verdict": self.verdict().name(),
             "complete": self.result.end == SearchEnd::Complete,
-            "version": behaviour.version.name(),
+            "version": behaviour.version.to_string(),
             "without": behaviour.without.iter().map(|rule| rule.name()).collect::<Vec<_>>(),
             "bounds": {
                 "voters": voters,
@@ -107,7 +107,7 @@ impl ModelChecked {
             SearchEnd::Stopped => "the search stopped at its limit",
         };
         vec![
-            format!("version  {}{without}", setup.behaviour.version.name()),
+            format!("version  {}{without}", setup.behaviour.version),
             format!(
                 "cluster  {failed} has failed; its replicas {one} and {other} need {majority} votes from n2 to {last_voter}"
             ),

@@ -61,6 +61,7 @@ fn message_name(kind: MessageKind) -> String {
     match kind {
         MessageKind::AuthRequest => "vote request".to_owned(),
         MessageKind::AuthAck => "vote".to_owned(),
+        MessageKind::AuthNack => "refusal".to_owned(),
         other => other.name().to_uppercase(),
     }
 }

@@ -135,25 +135,8 @@ impl Project<'_> {
                     start.image
                 ));
             }
-            if let Some(version) = start.version
-                && image::kind(&start.image).1.starts_with("sha256")
-            {
-                import.assume(format!(
-                    "an image that is named only by its digest is assumed to be {version}; --set \
-                     cluster.version=... chooses another version"
-                ));
-            }
-            if let Some(release) =
-                start.version.and_then(|it| super::release::later_than_measured(&start.image, it))
-            {
-                rcsim_protocol::Version::stand_in_warning(&release)
-                    .into_iter()
-                    .for_each(|warning| import.assume(warning));
-            }
-            if let Some(version) = start.version
-                && image::is_valkey_7(&start.image)
-            {
-                import.note(format!("{} is a fork of Redis 7.2, and is simulated as {version}", start.image));
+            if let Some(version) = start.version {
+                note_version(&start.image, version, import);
             }
             if start.mounts.iter().any(mounts::Mount::is_on_windows) {
                 import.assume(
@@ -221,5 +204,23 @@ impl Project<'_> {
                 ));
             }
         }
+    }
+}
+
+/// Says how an image's version was chosen, unless its tag leaves no doubt.
+fn note_version(image: &str, version: rcsim_protocol::Version, import: &mut Import<'_>) {
+    if image::kind(image).1.starts_with("sha256") {
+        import.assume(format!(
+            "an image that is named only by its digest is assumed to be {version}; --set cluster.version=... chooses \
+             another version"
+        ));
+    } else if version.is_newest() && super::release::is_floating(image) {
+        import.assume(format!("{image} is taken for {version}, the newest release that rcsim knows"));
+    }
+    if !version.is_known() {
+        version.stand_in_warning().into_iter().for_each(|warning| import.assume(warning));
+    }
+    if image::is_valkey_7(image) {
+        import.note(format!("{image} is a fork of Redis 7.2, and is simulated as {version}"));
     }
 }

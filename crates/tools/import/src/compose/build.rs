@@ -277,10 +277,6 @@ fn cluster(project: &Project<'_>, programs: &[Planned]) -> Cluster {
     let version =
         |node: &ContainerServer| project.containers[node.container].start.version.unwrap_or_default();
     let common = version(nodes[0]);
-    let later_release = |node: &ContainerServer| {
-        let start = &project.containers[node.container].start;
-        super::release::later_than_measured(&start.image, start.version?)
-    };
     let mut aliases = Aliases::new(project);
     let mut own = |node: &ContainerServer, pairs: &[(String, String)]| {
         let container = &project.containers[node.container];
@@ -308,7 +304,6 @@ fn cluster(project: &Project<'_>, programs: &[Planned]) -> Cluster {
         replicas: 0,
         names: nodes.iter().map(|node| node.name.clone()).collect(),
         formed: false,
-        releases: Vec::from_iter(BTreeSet::from_iter(nodes.iter().filter_map(|node| later_release(node)))),
         // CONFIG REWRITE cannot replace a mounted file.
         config_file: match nodes.iter().all(|node| conf::names_a_file(&node.started.argv)) {
             true => ConfigFile::ReadOnly,

@@ -4,7 +4,7 @@ use litemap::LiteMap;
 use rcsim_protocol::settings::file::{
     ConfigLine, ConfigReader, LineError, LineMeaning, lines, lines_of_arguments,
 };
-use rcsim_protocol::settings::{DirectiveEffect, Reason, Release, Releases};
+use rcsim_protocol::settings::{BUS_PROTECTION, DirectiveEffect, Reason, Release, Releases};
 use rcsim_protocol::{Settings, Version};
 use rcsim_scenario::{SourceText, TextRange, code, may_be_new_setting};
 
@@ -384,7 +384,10 @@ impl ConfigStart<'_, '_> {
             Err(LineError::Unknown) if self.at.is_old && name.text.eq_ignore_ascii_case("gopher-enabled") => {
                 self.import.ignore("gopher-enabled", name_place);
             }
-            Err(LineError::Unknown) if self.release.may_have_more && may_be_new_setting(&name.text) => {
+            Err(LineError::Unknown)
+                if self.release.may_have_more
+                    && (may_be_new_setting(&name.text) || name.text == BUS_PROTECTION) =>
+            {
                 let setting = shown(&name.text);
                 let image = self.at.image;
                 self.import.assume(format!(
@@ -497,6 +500,12 @@ fn judge(configured: &Configured, at: ServerStart<'_>, import: &mut Import<'_>) 
     let settings = &configured.settings;
     if !settings.cluster_enabled && !import.has_standalone_servers {
         return;
+    }
+    if settings.cluster_enabled && settings.refuses_plain_bus() {
+        let image = at.image;
+        let message = format!("the server of {image} does not start, because its cluster bus has no TLS");
+        let help = format!("set {BUS_PROTECTION} no, or give the image the tag of the release that you run");
+        import.refuse(code::BAD_CONF, configured.place_of(BUS_PROTECTION, at.place), message, &help);
     }
     let set = |name: &str| configured.origin.contains_key(name);
     let is_protected = set("protected-mode") && settings.protected_mode && settings.requirepass.is_empty();

@@ -113,8 +113,8 @@ pub(super) fn is_valkey_7(image: &str) -> bool {
     is_valkey && kind(image).1.split(['.', '-', '@']).next() == Some("7")
 }
 
-/// The simulated version that is nearest to the tag of an image. A tag without a number, such as `latest` or `alpine`,
-/// means the newest one. `None` for an unknown image, whose tag is not the version of a server.
+/// The version that the tag of an image means. A floating tag, such as `latest`, `8` or `9.1`, means the newest known
+/// release that fits it. `None` for an unknown image, whose tag is not the version of a server.
 fn version(image: &str) -> Option<Version> {
     let (kind, tag) = kind(image);
     // client-libs-test marks its builds of Redis Stack with this prefix.
@@ -122,22 +122,35 @@ fn version(image: &str) -> Option<Version> {
         tag.trim_start_matches("rs-").split(['.', '-', '@']).map(|part| part.parse::<u32>().ok());
     let major = numbers.next().flatten();
     let minor = numbers.next().flatten();
+    let patch = numbers.next().flatten();
     // Redis Stack ended with 7.4, and the last image that Grokzen published has Redis 7.
     let has_ended = kind == ImageKind::RedisStack || (major.is_none() && image.contains("grokzen/"));
     let newest_major = if has_ended { 7 } else { u32::MAX };
     let release = match major {
         // The images of bitnamilegacy have not changed since Valkey 8.1.
-        None if image.contains("bitnamilegacy/valkey") => (8, 1),
+        None if image.contains("bitnamilegacy/valkey") => {
+            return Some(Version::of_release(ServerFamily::Valkey, (8, 1)));
+        }
+        // A digest is pinned, and most likely to a release that starts without further settings.
+        None if tag.starts_with("sha256") && kind != ImageKind::Unknown && !image.contains("valkey") => {
+            return Some(Version::default());
+        }
+        // Those of Redis have not changed since 8.2.
+        None if image.contains("bitnamilegacy/") => return Some(Version::default()),
         Some(major) if major <= newest_major => (major, minor.unwrap_or(u32::MAX)),
         _ => (newest_major, u32::MAX),
     };
     if is_valkey_7(image) {
         return Some(Version::of_release(ServerFamily::Redis, (7, 2)));
     }
+    let of_family = |family| match patch.filter(|_| Some(release.0) == major && minor.is_some()) {
+        Some(patch) => Version::of_exact_release(family, [release.0, release.1, patch]),
+        None => Version::newest_up_to(family, release),
+    };
     if image.rsplit('/').next()?.contains("valkey") {
-        return Some(Version::of_release(ServerFamily::Valkey, release));
+        return Some(of_family(ServerFamily::Valkey));
     }
-    (kind != ImageKind::Unknown).then(|| Version::of_release(ServerFamily::Redis, release))
+    (kind != ImageKind::Unknown).then(|| of_family(ServerFamily::Redis))
 }
 
 /// The image that a service builds; an empty one if it builds none. `None` if it is passed over, or was refused.

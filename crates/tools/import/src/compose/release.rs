@@ -39,35 +39,33 @@ impl ImageRelease {
             kind == ImageKind::RedisStack || tag.starts_with("rs-") || image.contains("valkey-bundle");
         let patch = numbers(tag).nth(2).flatten();
         let is_unmeasured = |patch| version.is_unmeasured_release([series.0, series.1, patch]);
+        // A tag without a patch number moves on, and the recent series still get new settings.
+        let is_recent = version.is_newest() || version.model() == Version::default();
+        let floating_patch = if is_recent { u32::MAX } else { version.release()[2] };
         ImageRelease {
             exact: if below == above && !is_unmeasured(patch.unwrap_or(0)) { below } else { None },
-            // A tag without a patch number moves on as long as its series is maintained.
-            may_have_more: is_unmeasured(patch.unwrap_or(if version.is_newest() { u32::MAX } else { 0 })),
+            may_have_more: is_unmeasured(patch.unwrap_or(floating_patch)),
             nearest,
             has_modules: is_bundle || version.has(Change::ModulesAreBundled),
         }
     }
 }
 
-/// The release in the tag of an image, such as `valkey-9.2`, if its series is newer than all measured ones.
-pub(super) fn later_than_measured(image: &str, version: Version) -> Option<String> {
-    let mut numbers = numbers(kind(image).1);
-    let series = (numbers.next()??, numbers.next()??);
-    let is_later = version.is_newest() && version.is_after_measured_series(series);
-    is_later.then(|| format!("{}-{}.{}", version.server(), series.0, series.1))
+/// Whether a tag leaves the series open, so that the image changes its behaviour over time.
+pub(super) fn is_floating(image: &str) -> bool {
+    numbers(kind(image).1).take(2).flatten().count() < 2
 }
 
 fn numbers(tag: &str) -> impl Iterator<Item = Option<u32>> {
     tag.trim_start_matches("rs-").split(['.', '-', '@']).map(|part| part.parse().ok())
 }
 
-/// The major and minor number of a tag. A missing number means the newest one, which is known only for ended lines.
+/// The major and minor number of a tag. A missing number means the newest one that rcsim knows.
 fn series(tag: &str, version: Version) -> (u32, u32) {
     let mut numbers = numbers(tag);
-    let last_known = Releases::of(version).iter().next_back().map(Release::series);
-    match (numbers.next().flatten(), numbers.next().flatten(), last_known) {
-        (Some(major), Some(minor), _) => (major, minor),
-        (major, _, Some(last)) if !version.is_newest() && major.is_none_or(|major| major == last.0) => last,
-        (major, ..) => (major.unwrap_or(u32::MAX), u32::MAX),
+    match (numbers.next().flatten(), numbers.next().flatten()) {
+        (Some(major), Some(minor)) => (major, minor),
+        (Some(major), None) if major != version.series().0 => (major, u32::MAX),
+        _ => version.series(),
     }
 }

@@ -58,29 +58,36 @@ fn texts(node: &TreeNode) -> Box<dyn Iterator<Item = &str> + '_> {
 fn version_of(text: &str) -> Option<Version> {
     let behind = |name: &str| text.match_indices(name).find_map(|(at, _)| numbers(&text[at + name.len()..]));
     let redis = behind("redis");
-    match behind("valkey").or_else(|| numbers(text).filter(|(_, minor)| minor.is_some() && redis.is_none())) {
-        Some((major, minor)) => {
-            Some(Version::of_release(ServerFamily::Valkey, (major, minor.unwrap_or(u32::MAX))))
+    let valkey = behind("valkey").or_else(|| numbers(text).filter(|it| it.len() > 1 && redis.is_none()));
+    let (family, numbers) = match valkey {
+        Some(numbers) => (ServerFamily::Valkey, numbers),
+        None => (ServerFamily::Redis, redis?),
+    };
+    Some(match numbers[..] {
+        [major, minor, patch, ..] => Version::of_exact_release(family, [major, minor, patch]),
+        [major, minor] => {
+            Version::without_own_model(&format!("{}-{major}.{minor}", Version::newest(family).server()))
+                .unwrap_or(Version::of_release(family, (major, minor)))
         }
-        None => {
-            redis.map(|(major, minor)| Version::of_release(ServerFamily::Redis, (major, minor.unwrap_or(0))))
-        }
-    }
+        _ if family == ServerFamily::Valkey => Version::of_release(family, (numbers[0], u32::MAX)),
+        _ => Version::of_release(family, (numbers[0], 0)),
+    })
 }
 
-/// The major number that a text begins with, and the minor one behind a point.
-fn numbers(text: &str) -> Option<(u32, Option<u32>)> {
+/// The numbers that a text begins with, which points separate. There is at least one.
+fn numbers(text: &str) -> Option<Vec<u32>> {
     let text =
         text.strip_prefix("-server").unwrap_or(text).trim_start_matches(['-', '_', '/', '@', ':', 'v']);
     let digits =
         |text: &str| text.len() - text.trim_start_matches(|letter: char| letter.is_ascii_digit()).len();
     let (major, rest) = text.split_at(digits(text));
-    let minor = rest.strip_prefix('.').and_then(|minor| minor[..digits(minor)].parse().ok());
     let is_word = rest.starts_with(|letter: char| letter.is_ascii_alphanumeric());
     if is_word {
         return None;
     }
-    Some((major.parse().ok()?, minor))
+    let dotted = rest.split(|letter: char| letter != '.' && !letter.is_ascii_digit()).next()?;
+    let later = dotted.split('.').skip(1).map_while(|number| number.parse().ok());
+    Some(std::iter::once(major.parse().ok()?).chain(later).collect())
 }
 
 #[cfg(test)]
@@ -92,6 +99,8 @@ mod tests {
         let known = [
             ("/opt/valkey-8.1/src/valkey-server", Some(Version::Valkey81)),
             ("/opt/valkey/9.0.1/valkey-server", Some(Version::Valkey90)),
+            ("/opt/valkey-9.1.5/valkey-server", Version::without_own_model("valkey-9.1.5")),
+            ("redis-8.8", Version::without_own_model("redis-8.8")),
             ("valkey9.1", Some(Version::Valkey91)),
             ("/usr/bin/redis-server-7.2", Some(Version::Redis72)),
             ("/opt/redis-7.2.5/redis-server", Some(Version::Redis72)),

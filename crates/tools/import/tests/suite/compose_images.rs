@@ -178,7 +178,7 @@ fn an_undeclared_secret_or_volume_of_an_anchor_is_reported_once() {
 #[test]
 fn valkey_7_is_simulated_as_the_redis_that_it_was_forked_from() {
     for (tag, expected, notes) in
-        [("7.2-alpine", "redis-7.2", 1), ("7", "redis-7.2", 1), ("8", "valkey-8.1", 0)]
+        [("7.2-alpine", "redis-7.2", 1), ("7", "redis-7.2", 1), ("8", "valkey-8.1.13", 0)]
     {
         let main = node("u").replace("redis:7.0", &format!("valkey/valkey:{tag}"));
         let imported = Folder(&[("compose.yaml", &main)]).import(&ComposeProject::default()).expect(tag);

@@ -345,15 +345,19 @@ fn the_tag_of_an_image_chooses_the_version() {
         ("bitnami/redis:7.2", "redis-7.2", false),
         ("redis/redis-stack-server", "redis-7.4", false),
         ("redis:8.0", "redis-8", false),
-        ("redis:latest", "redis-8", false),
-        ("redis:alpine3.20", "redis-8", false),
-        ("redis", "redis-8", false),
+        ("redis:latest", "redis-8.12", false),
+        ("redis:alpine3.20", "redis-8.12", false),
+        ("redis", "redis-8.12", false),
         ("valkey/valkey:8", "valkey-8.1", false),
         ("valkey/valkey:9.0.3", "valkey-9.0", false),
-        ("valkey/valkey", "valkey-9.1", false),
+        ("valkey/valkey", "valkey-9.2", false),
         ("example/cache:8", "redis-8", true),
     ] {
-        let text = three("    command: redis-server --cluster-enabled yes --protected-mode no", "");
+        let open_bus = if version == "redis-8.12" { " --cluster-bus-port-protected-mode no" } else { "" };
+        let text = three(
+            &format!("    command: redis-server --cluster-enabled yes --protected-mode no{open_bus}"),
+            "",
+        );
         let options = ComposeOptions { create: true, ..ComposeOptions::default() };
         let (imported, diagnostics) = import(&text.replace("redis:7.0", image), &[], &options);
         let imported = imported.unwrap_or_else(|| panic!("{image}: {diagnostics}"));

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use rcsim_protocol::Settings;
-use rcsim_protocol::settings::Releases;
+use rcsim_protocol::settings::{BUS_PROTECTION, Releases};
 use rcsim_scenario::{Vocabulary, parse};
 
 use crate::compose::{Imported, Surroundings, import_compose};
@@ -61,6 +61,7 @@ fn cf_43_every_setting_of_a_release_is_taken_from_its_image() {
             .flat_map(|it| [Some(it.name), it.alias].map(|name| name.map(|name| line(name, it.default))))
             .flatten()
             .collect();
+        let config = config.replace(&line(BUS_PROTECTION, "yes"), &line(BUS_PROTECTION, "no"));
         assert_eq!(settings(&image, &config), [""; 0], "{image}: all values are defaults");
     }
 }
@@ -80,15 +81,15 @@ fn only_the_simulated_release_is_said_not_to_start() {
     for (image, said) in [
         ("redis:7.0.15-alpine", "Redis does not start with"),
         ("redis:7", "Redis does not start with"),
-        ("valkey/valkey:9.0", "Valkey does not start with"),
-        ("redis:8.0.2", "Redis 8.0.2 refuses"),
+        ("valkey/valkey:9.0.3", "Valkey does not start with"),
+        ("redis:8.0.2", "Redis does not start with"),
         ("redis:6.2", "rcsim does not know whether redis:6.2 starts with"),
         ("example/cache:7.0", "rcsim does not know whether example/cache:7.0 starts with"),
     ] {
         let errors = errors(image, "no-such-thing 1");
         assert!(errors.contains(&format!("{said} \"no-such-thing 1\"")), "{errors}");
     }
-    for image in ["redis:8.0", "redis:8.2", "redis:12", "redis", "valkey/valkey:9"] {
+    for image in ["redis:8.0", "redis:8.2", "redis:8.8", "valkey/valkey:9.0", "valkey/valkey:9"] {
         let imported = import_with(image, "no-such-thing 1", &[]).expect("a later release may have it");
         assert!(format!("{imported:?}").contains("is assumed to have the setting"), "{image}");
     }
@@ -104,7 +105,7 @@ fn what_is_not_simulated_is_not_blamed_on_the_server() {
         let errors = errors(image, line);
         assert!(errors.contains("cannot be simulated") && !errors.contains("does not start"), "{errors}");
     }
-    assert!(settings("redis:8", "search-timeout 5").is_empty(), "the image loads the module");
+    assert!(settings("redis:8.8", "search-timeout 5").is_empty(), "the image loads the module");
     assert!(settings("redis:7.4", "replicaof a 1\nreplicaof no one").is_empty());
     assert!(errors("redis:7.4", "replicaof a 1").contains("not allowed in cluster mode"));
 }
@@ -158,7 +159,7 @@ fn a_scenario_has_the_settings_of_its_version() {
 #[test]
 fn only_a_release_that_was_measured_is_said_to_refuse_an_unknown_setting() {
     let line = "cluster-bus-port-protected-mode no";
-    for image in ["redis:8.6.7", "redis:8", "redis:8.10", "valkey/valkey:9.2.2"] {
+    for image in ["redis:8.6.7", "redis:8.8", "valkey/valkey:9.2.3"] {
         let imported = import_with(image, line, &[]).unwrap_or_else(|errors| panic!("{errors}"));
         assert!(imported.notes.iter().any(|note| note.contains("is assumed to have the setting")), "{image}");
         assert!(
@@ -172,8 +173,21 @@ fn only_a_release_that_was_measured_is_said_to_refuse_an_unknown_setting() {
 #[test]
 fn an_image_of_a_later_release_keeps_its_name() {
     let versions = |image| import_with(image, "", &[]).expect("it is valid").scenario.versions_in_words();
-    assert_eq!(versions("valkey/valkey:9.2.2"), "valkey-9.1 (the nearest model of valkey-9.2)");
-    assert_eq!(versions("valkey/valkey:9.1"), "valkey-9.1");
+    assert_eq!(versions("valkey/valkey:9.3.2"), "valkey-9.3.2 (on the model valkey-9.2)");
+    assert_eq!(versions("valkey/valkey:9.1.0"), "valkey-9.1");
+    assert_eq!(versions("valkey/valkey:9.1"), "valkey-9.1.5 (on the model valkey-9.1)");
+}
+
+#[test]
+fn dv_55_the_images_of_today_start_only_if_their_bus_is_opened() {
+    for image in ["redis:8.12", "redis", "redis:8", "redis:alpine"] {
+        assert!(errors(image, "").contains(&format!("set {BUS_PROTECTION} no")), "{image}");
+        let conditions =
+            import_with(image, &format!("{BUS_PROTECTION} no"), &[]).expect("it starts").conditions;
+        let says_which = conditions.iter().any(|it| it.contains("redis-8.12, the newest release"));
+        assert_eq!(says_which, image != "redis:8.12", "{image}: {conditions:?}");
+    }
+    assert!(import_with("redis:8.10", "", &[]).is_ok());
 }
 
 #[test]

@@ -122,7 +122,7 @@ impl Answer {
         let is_changed = |key: &str| {
             self.never_allowed
                 .get(key)
-                .is_some_and(|it| key != "version" || it != exercise.cluster.version.name())
+                .is_some_and(|it| key != "version" || *it != exercise.cluster.version.to_string())
         };
         if let Some((_, what)) = NEVER_ALLOWED.iter().find(|(key, _)| is_changed(key)) {
             return Err(format!("the exercise does not let you change {what}"));

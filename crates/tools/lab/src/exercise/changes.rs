@@ -3,8 +3,8 @@
 //! Scenarios are compared as written JSON, and only known keys are let through. So a key that scenarios gain later is
 //! refused until someone allows it here.
 
+use rcsim_protocol::Settings;
 use rcsim_protocol::phrases::enumerated;
-use rcsim_protocol::{Settings, Version};
 use rcsim_scenario::{Exercise, LearnerAction, Pacing, Scenario, Span, Traffic};
 use serde_json::{Map, Value};
 
@@ -46,7 +46,8 @@ impl Changes {
             }
         }
         // Such a copy also has no version, or the one that was the default then.
-        let has_old_default = exercise.cluster.assumes_version() && copy.cluster.version == Version::BASELINE;
+        let has_old_default =
+            exercise.cluster.assumes_version() && copy.cluster.version == rcsim_protocol::version::BASELINE;
         if has_old_default || copy.cluster.assumes_version() {
             copy.cluster.version = exercise.cluster.version;
             copy.cluster.assumed_version = exercise.cluster.assumed_version;

@@ -141,7 +141,7 @@ fn the_lab_begins_with_its_scenario_and_opens_others() {
     assert_eq!((&start["seed"], &start["scenario"]["name"]), (&json!("7"), &json!("x")));
     assert_eq!(start["lessons"], json!([{ "name": "course/1-x", "title": "x" }]));
     assert_eq!(ask(&mut lab, json!({ "ask": "open", "name": "course/1-x" }))["seed"], "1");
-    assert_eq!(start["servers"][6], json!(["valkey-9.1", "Valkey 9.1.0"]));
+    assert_eq!(start["servers"][7], json!(["valkey-9.1", "Valkey 9.1.0"]));
     let words = start["glossary"].as_array().expect("a list").iter().map(|entry| &entry[0][0]);
     assert!(words.filter(|word| ["PFAIL", "epoch", "rank"].iter().any(|it| *word == it)).count() == 3);
 }

@@ -95,6 +95,7 @@ impl Kernel {
                 self.report(LoopStep::MemoryRead);
                 Ok(0)
             }
+            request::POLLS if self.is_inner_poller(call.int(0)) => Ok(0),
             request::POLLS => {
                 self.event_loop.note_descriptor(call.int(0));
                 self.report(LoopStep::Polls);

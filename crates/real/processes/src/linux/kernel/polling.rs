@@ -139,6 +139,15 @@ impl Kernel {
             if poller.watched().any(|(_, inner)| inner == other || self.watches(inner, other)))
     }
 
+    /// Whether a server's event loop watches this epoll instance. Valkey 9.2 keeps its urgent connections in one, and polls
+    /// it in the middle of an iteration.
+    pub(super) fn is_inner_poller(&self, descriptor: i32) -> bool {
+        let outer =
+            self.event_loop.descriptor.filter(|outer| *outer != descriptor && !self.is_user_program());
+        let handles = outer.and_then(|outer| self.handle(outer).ok().zip(self.handle(descriptor).ok()));
+        handles.is_some_and(|(outer, inner)| self.watches(outer, inner))
+    }
+
     fn poller_mut(&mut self, descriptor: i32) -> CallResult<&mut Poller> {
         let handle = self.handle(descriptor)?;
         match &mut self.open_files[handle].object {
@@ -191,8 +200,10 @@ impl Kernel {
         }
         let now = self.now();
         let timeout_ms = call.int(3);
-        let is_main = self.threads.current().task() == Task::MainThread;
+        let is_inner = self.is_inner_poller(call.int(0));
+        let is_main = self.threads.current().task() == Task::MainThread && !is_inner;
         let timeout_ns = match timeout_ms {
+            0 if is_inner => Some(0),
             0 if self.is_user_program() => Some(self.threads.current().pace.busy_poll_ns()),
             0 => Some(self.event_loop.busy_poll_ns()),
             _ => milliseconds(timeout_ms),

@@ -1,6 +1,6 @@
 //! Each cause explains the vote, epoch or file that it reached, and no other.
 
-use rcsim_protocol::Version::{self, Redis8, Redis70, Redis74, Valkey91};
+use rcsim_protocol::Version;
 
 use super::*;
 use crate::testing::*;
@@ -64,12 +64,12 @@ fn lp_4_a_lie_explains_only_a_vote_whose_fsync_it_hit() {
 #[test]
 fn nc_9_a_power_loss_explains_only_a_vote_that_the_file_lacked() {
     for (version, lied_until_s, is_unsynced, found, expected) in [
-        (Redis70, 0, true, 6, Some("X-6")),
-        (Redis70, 0, true, 7, None),
-        (Redis70, 0, false, 6, None),
-        (Redis74, 0, true, 6, None),
-        (Redis74, 3, true, 6, Some("X-27")),
-        (Redis74, 1, true, 6, None),
+        (Version::Redis70, 0, true, 6, Some("X-6")),
+        (Version::Redis70, 0, true, 7, None),
+        (Version::Redis70, 0, false, 6, None),
+        (Version::Redis74, 0, true, 6, None),
+        (Version::Redis74, 3, true, 6, Some("X-27")),
+        (Version::Redis74, 1, true, 6, None),
     ] {
         let mut bench = CheckBench::of_version(3, 1, version);
         bench.advance(2 * SECOND);
@@ -127,7 +127,7 @@ fn nc_9_a_power_loss_explains_nothing_that_the_disk_has_kept() {
 fn nc_7_a_lie_explains_an_unreadable_or_empty_file_until_it_is_read() {
     for next in [UNREADABLE, Event::Started { node: node(77), fresh: true }] {
         for (was_read, expected) in [(false, Some("X-27")), (true, None)] {
-            let mut bench = CheckBench::of_version(3, 1, Redis74);
+            let mut bench = CheckBench::of_version(3, 1, Version::Redis74);
             bench.tear(0, "X-27");
             if was_read {
                 bench.restart(0);
@@ -168,9 +168,9 @@ fn dv_83_an_unreadable_file_is_explained_if_valkey_saved_it_while_redis_8_ran() 
         bench.restart(place);
     };
     for (own, others, expected) in [
-        (Valkey91, [Redis8, Redis8], Some("X-24")),
-        (Valkey91, [Redis8, Redis74], None),
-        (Redis74, [Redis8, Redis8], None),
+        (Version::Valkey91, [Version::Redis8, Version::Redis8], Some("X-24")),
+        (Version::Valkey91, [Version::Redis8, Version::Redis74], None),
+        (Version::Redis74, [Version::Redis8, Version::Redis8], None),
     ] {
         let mut bench = CheckBench::of_version(3, 1, own);
         others.into_iter().for_each(|version| restart(&mut bench, 1, version));
@@ -186,11 +186,11 @@ fn ep_9_a_late_message_explains_only_a_lower_config_epoch_in_its_turn() {
     let follows = |master| role_seen(1, Some(master));
     let lowered = |cause| Event::ConfigEpochChanged { epoch: Epoch::ZERO, cause };
     for (version, is_binary, cause, expected) in [
-        (Redis8, false, follows(0), Some("EP-09")),
-        (Redis8, false, follows(2), None),
-        (Redis70, false, follows(0), None),
-        (Redis8, true, lowered(EpochCause::LateMessage), Some("EP-09")),
-        (Redis8, true, lowered(EpochCause::Update), None),
+        (Version::Redis8, false, follows(0), Some("EP-09")),
+        (Version::Redis8, false, follows(2), None),
+        (Version::Redis70, false, follows(0), None),
+        (Version::Redis8, true, lowered(EpochCause::LateMessage), Some("EP-09")),
+        (Version::Redis8, true, lowered(EpochCause::Update), None),
     ] {
         let mut bench = CheckBench::of_version(3, 0, version);
         bench.world.places[0].node.is_binary = is_binary;
@@ -206,10 +206,10 @@ fn ep_9_a_late_message_explains_only_a_lower_config_epoch_in_its_turn() {
 #[test]
 fn dv_123_a_written_election_explains_only_its_own_missing_fsync() {
     for (version, cause, is_written, expected) in [
-        (Valkey91, PromotionCause::Election, true, &[Some("X-38")][..]),
-        (Valkey91, PromotionCause::Election, false, &[None]),
-        (Valkey91, PromotionCause::Takeover, true, &[None]),
-        (Redis8, PromotionCause::Election, true, &[None]),
+        (Version::Valkey91, PromotionCause::Election, true, &[Some("X-38")][..]),
+        (Version::Valkey91, PromotionCause::Election, false, &[None]),
+        (Version::Valkey91, PromotionCause::Takeover, true, &[None]),
+        (Version::Redis8, PromotionCause::Election, true, &[None]),
     ] {
         let mut bench = CheckBench::of_version(3, 1, version);
         bench.event(3, promoted(cause, 0, 9));
@@ -229,7 +229,7 @@ fn x_58_explains_a_lost_identity_only_if_the_last_save_had_no_fsync_and_the_file
         (true, "", None),
     ] {
         for next in [UNREADABLE, Event::Started { node: node(77), fresh: true }] {
-            let mut bench = CheckBench::of_version(3, 1, Redis74);
+            let mut bench = CheckBench::of_version(3, 1, Version::Redis74);
             bench.event(0, Event::ConfigSaved { fsync });
             bench.world.places[0].nodes_conf = Some(file.to_owned());
             bench.event(0, Event::PoweredOff);
@@ -247,7 +247,7 @@ fn x_58_explains_a_lost_vote_only_if_the_last_save_had_no_fsync_and_the_file_is_
         (false, "a\nvars currentEpoch 9 lastVoteEpoch 6\n", None),
         (true, "a\n", None),
     ] {
-        let mut bench = CheckBench::of_version(3, 1, Redis74);
+        let mut bench = CheckBench::of_version(3, 1, Version::Redis74);
         vote(&mut bench, 7, SYNCED);
         bench.event(0, Event::ConfigSaved { fsync });
         bench.world.places[0].nodes_conf = Some(file.to_owned());
@@ -266,7 +266,7 @@ fn x_57_explains_a_failed_load_only_of_a_sound_file_with_two_shard_ids_in_one_sh
         (Version::Valkey81, &replica, "", Some("X-57")),
         (Version::Valkey81, &shard, "", None),
         (Version::Valkey81, &replica, "garbage\n", None),
-        (Valkey91, &replica, "", None),
+        (Version::Valkey91, &replica, "", None),
     ] {
         let mut bench = CheckBench::of_version(3, 1, version);
         bench.event(0, SYNCED);

@@ -19,10 +19,12 @@ enum SlotAssignment {
 
 impl Cluster {
     pub(super) fn addslots_command(&mut self, command: &Command, cx: &mut Context<'_>) -> ReplyResult {
+        self.refuse_on_replica("ADDSLOTS/DELSLOTS")?;
         self.change_slots(SlotAssignment::Add, &parse_slot_list(command)?, cx)
     }
 
     pub(super) fn delslots_command(&mut self, command: &Command, cx: &mut Context<'_>) -> ReplyResult {
+        self.refuse_on_replica("ADDSLOTS/DELSLOTS")?;
         self.change_slots(SlotAssignment::Delete, &parse_slot_list(command)?, cx)
     }
 
@@ -36,12 +38,21 @@ impl Cluster {
 
     /// CLUSTER FLUSHSLOTS: unassigns all my slots (CM-16).
     pub(super) fn flushslots_command(&mut self, data: &impl DataView, cx: &mut Context<'_>) -> ReplyResult {
+        self.refuse_on_replica("FLUSHSLOTS")?;
         if data.has_keys() {
             return Err(Reply::err("DB must be empty to perform CLUSTER FLUSHSLOTS."));
         }
         self.unassign_all(self.me(), BindCause::Command, cx);
         self.defer_save_and_state_update();
         Ok(Reply::ok())
+    }
+
+    /// In later versions only a master may change its slots by hand (DV-148).
+    fn refuse_on_replica(&self, commands: &str) -> Result<(), Reply> {
+        if self.has(rcsim_protocol::Change::ReplicasRefuseSlots) && !self.am_master() {
+            return Err(Reply::err(format!("Please use {commands} only with primaries.")));
+        }
+        Ok(())
     }
 
     /// Runs ADDSLOTSRANGE or DELSLOTSRANGE. Each range is checked before the next is parsed, which decides the error
@@ -56,6 +67,7 @@ impl Cluster {
         if !command.len().is_multiple_of(2) {
             return Err(wrong_arity(&format!("cluster|{name}")));
         }
+        self.refuse_on_replica("ADDSLOTSRANGE/DELSLOTSRANGE")?;
         let mut slots = Vec::new();
         let mut seen = SlotSet::empty();
         for index in (2..command.len()).step_by(2) {

@@ -5,6 +5,7 @@
 use rcsim_protocol::bus::MessageKind;
 use rcsim_protocol::{Change, Command, NodeFlags, Reply, Slot, key_slot};
 
+use crate::cluster::view::View;
 use crate::cluster::{Cluster, DataView};
 use crate::context::Context;
 use crate::text::arguments::{ReplyResult, required_integer};
@@ -14,7 +15,7 @@ impl Cluster {
     pub(crate) fn format_info(&self, slot_migrations: usize) -> String {
         let assigned = self.slots.assigned();
         let (failed, suspected) = self.count_fail_and_pfail_slots();
-        let counted = self.has(Change::FailedNodesAreCounted).then(|| self.failed_node_info_fields());
+        let counted = self.has(Change::FailedNodesAreCounted).then(|| failed_node_info_fields(&self.view));
         let lines = [
             ("state", if self.state_ok { "ok" } else { "fail" }.to_owned()),
             ("slots_assigned", assigned.to_string()),
@@ -26,7 +27,7 @@ impl Cluster {
             ("known_nodes", self.view.len().to_string()),
             ("size", self.size.to_string()),
             ("current_epoch", self.current_epoch.to_string()),
-            ("my_epoch", self.displayed_config_epoch(self.me()).to_string()),
+            ("my_epoch", self.view.displayed_config_epoch(self.me()).to_string()),
         ];
         let lines = lines.into_iter().chain(counted.into_iter().flatten()).chain(more);
         let state: String = lines.map(|(name, value)| format!("cluster_{name}:{value}\r\n")).collect();
@@ -38,7 +39,7 @@ impl Cluster {
         let dropped = self.counts.buffer_limit_exceeded;
         let links = format!("total_cluster_links_buffer_limit_exceeded:{dropped}\r\n");
         let tasks = if self.has(Change::TargetsFetchSlots) {
-            self.slot_migration_info_lines(slot_migrations)
+            slot_migration_info_lines(slot_migrations)
         } else {
             String::new()
         };
@@ -52,11 +53,6 @@ impl Cluster {
     pub(super) fn myshardid_command(&self) -> ReplyResult {
         let shard = self.shards.of(self.me());
         Ok(Reply::bulk(shard.expect("a version with this command has shard ids").as_bytes()))
-    }
-
-    pub(super) fn keyslot_command(&self, command: &Command) -> ReplyResult {
-        let slot = key_slot(command.word(2).unwrap_or_default());
-        Ok(Reply::Integer(slot.number().into()))
     }
 
     /// CLUSTER COUNT-FAILURE-REPORTS: counts the other masters' reports about a node. My own PFAIL flag does not count.
@@ -91,26 +87,6 @@ impl Cluster {
         self.has(Change::ForeignSlotsLookEmpty) && !is_mine && !self.slots.importing.contains_key(&slot)
     }
 
-    /// The CLUSTER INFO fields that count PFAIL and FAIL nodes, in total and among the voting masters (DV-65).
-    fn failed_node_info_fields(&self) -> [(&'static str, String); 4] {
-        let count = |flag, but_not, votes: bool| {
-            let nodes = self.view.order().iter().filter(|node| {
-                let flags = self.view.flags(**node);
-                let is_voter = flags.any(NodeFlags::MASTER) && self.view.has_slots(**node);
-                flags.any(flag) && !flags.any(but_not) && (is_voter || !votes)
-            });
-            nodes.count().to_string()
-        };
-        let pfail = NodeFlags::PFAIL;
-        let fail = NodeFlags::FAIL;
-        [
-            ("nodes_pfail", count(pfail, fail, false)),
-            ("nodes_fail", count(fail, NodeFlags::NONE, false)),
-            ("voting_nodes_pfail", count(pfail, fail, true)),
-            ("voting_nodes_fail", count(fail, NodeFlags::NONE, true)),
-        ]
-    }
-
     /// The CLUSTER INFO lines that count bus bytes: in total, for pub/sub and for modules (DV-65).
     fn bus_byte_info_lines(&self) -> String {
         let [sent, received] = self.counts.bytes();
@@ -127,22 +103,6 @@ impl Cluster {
         lines.collect()
     }
 
-    /// The CLUSTER INFO lines about atomic slot migration (DV-65). Migrated keys are deleted at once, so all trim
-    /// counters are 0.
-    fn slot_migration_info_lines(&self, running: usize) -> String {
-        let trims = [
-            "active_trim_running",
-            "active_trim_current_job_keys",
-            "active_trim_current_job_trimmed",
-            "stats_active_trim_started",
-            "stats_active_trim_completed",
-            "stats_active_trim_cancelled",
-        ];
-        let tasks = [("active_tasks", running)];
-        let lines = tasks.into_iter().chain(trims.map(|name| (name, 0)));
-        lines.map(|(name, count)| format!("cluster_slot_migration_{name}:{count}\r\n")).collect()
-    }
-
     /// Counts the slots whose owner is flagged FAIL, and the slots whose owner is only PFAIL (CM-5).
     fn count_fail_and_pfail_slots(&self) -> (u16, u16) {
         let count = |flag, but_not| {
@@ -152,6 +112,47 @@ impl Cluster {
         };
         (count(NodeFlags::FAIL, NodeFlags::NONE), count(NodeFlags::PFAIL, NodeFlags::FAIL))
     }
+}
+
+/// The CLUSTER INFO lines about atomic slot migration (DV-65). Migrated keys are deleted at once, so all trim
+/// counters are 0.
+fn slot_migration_info_lines(running: usize) -> String {
+    let trims = [
+        "active_trim_running",
+        "active_trim_current_job_keys",
+        "active_trim_current_job_trimmed",
+        "stats_active_trim_started",
+        "stats_active_trim_completed",
+        "stats_active_trim_cancelled",
+    ];
+    let tasks = [("active_tasks", running)];
+    let lines = tasks.into_iter().chain(trims.map(|name| (name, 0)));
+    lines.map(|(name, count)| format!("cluster_slot_migration_{name}:{count}\r\n")).collect()
+}
+
+pub(super) fn keyslot_command(command: &Command) -> ReplyResult {
+    let slot = key_slot(command.word(2).unwrap_or_default());
+    Ok(Reply::Integer(slot.number().into()))
+}
+
+/// The CLUSTER INFO fields that count PFAIL and FAIL nodes, in total and among the voting masters (DV-65).
+fn failed_node_info_fields(view: &View) -> [(&'static str, String); 4] {
+    let count = |flag, but_not, votes: bool| {
+        let nodes = view.order().iter().filter(|node| {
+            let flags = view.flags(**node);
+            let is_voter = flags.any(NodeFlags::MASTER) && view.has_slots(**node);
+            flags.any(flag) && !flags.any(but_not) && (is_voter || !votes)
+        });
+        nodes.count().to_string()
+    };
+    let pfail = NodeFlags::PFAIL;
+    let fail = NodeFlags::FAIL;
+    [
+        ("nodes_pfail", count(pfail, fail, false)),
+        ("nodes_fail", count(fail, NodeFlags::NONE, false)),
+        ("voting_nodes_pfail", count(pfail, fail, true)),
+        ("voting_nodes_fail", count(fail, NodeFlags::NONE, true)),
+    ]
 }
 
 fn slot_number(number: i64) -> Option<Slot> {

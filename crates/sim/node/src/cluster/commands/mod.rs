@@ -58,7 +58,7 @@ impl Cluster {
             b"getkeysinslot" => self.getkeysinslot_command(command, host.data()),
             b"help" => self.help_command(),
             b"info" => Ok(Reply::verbatim(self.format_info(host.count_slot_migrations()))),
-            b"keyslot" => self.keyslot_command(command),
+            b"keyslot" => info::keyslot_command(command),
             b"links" => self.links_command(cx),
             b"meet" => self.meet_command(command, cx),
             b"myid" => self.myid_command(cx),

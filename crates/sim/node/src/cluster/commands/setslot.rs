@@ -47,7 +47,7 @@ impl Cluster {
             return Err(Reply::err("Please use SETSLOT only with masters."));
         }
         let (slot, request) = self.parse_setslot(command, data, cx)?;
-        Ok(SetSlot { slot, request, replica_deadline_ms: self.parse_replica_deadline(command, cx.now_ms)? })
+        Ok(SetSlot { slot, request, replica_deadline_ms: parse_replica_deadline(command, cx.now_ms)? })
     }
 
     /// Applies a SETSLOT that came from my master over the replication link (DV-23).
@@ -139,16 +139,6 @@ impl Cluster {
         Ok((slot, order))
     }
 
-    /// Parses the TIMEOUT option into a deadline for the replicas, in Unix ms; `None` means no deadline (DV-23).
-    fn parse_replica_deadline(&self, command: &Command, now_ms: i64) -> Result<Option<i64>, Reply> {
-        let first_option = if command.is(3, "stable") { 4 } else { 5 };
-        match (first_option..command.len()).rfind(|index| command.is(*index, "timeout")) {
-            Some(index) if index + 1 == command.len() => Err(Reply::err("Missing timeout value")),
-            Some(index) => parse_deadline(command, index + 1, now_ms),
-            None => Ok(Some(now_ms + REPLICA_TIMEOUT_MS)),
-        }
-    }
-
     /// Checks SETSLOT MIGRATING and returns the target, which may be myself (MIG-2). A replica skips the ownership
     /// check.
     fn check_migrating(&self, slot: Slot, command: &Command, cx: &Context<'_>) -> Result<NodeIx, Reply> {
@@ -199,5 +189,15 @@ impl Cluster {
     fn refuse_replica(&self, node: NodeIx) -> Result<(), Reply> {
         let is_replica = self.view.flags(node).any(rcsim_protocol::NodeFlags::SLAVE);
         if is_replica { Err(Reply::err("Target node is not a master")) } else { Ok(()) }
+    }
+}
+
+/// Parses the TIMEOUT option into a deadline for the replicas, in Unix ms; `None` means no deadline (DV-23).
+fn parse_replica_deadline(command: &Command, now_ms: i64) -> Result<Option<i64>, Reply> {
+    let first_option = if command.is(3, "stable") { 4 } else { 5 };
+    match (first_option..command.len()).rfind(|index| command.is(*index, "timeout")) {
+        Some(index) if index + 1 == command.len() => Err(Reply::err("Missing timeout value")),
+        Some(index) => parse_deadline(command, index + 1, now_ms),
+        None => Ok(Some(now_ms + REPLICA_TIMEOUT_MS)),
     }
 }

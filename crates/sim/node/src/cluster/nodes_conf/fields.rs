@@ -42,6 +42,7 @@ fn is_accepted(field: &str, version: Version) -> bool {
         Some(("availability-zone", zone)) => {
             version.has(Change::ZonesAreGossiped) && !zone.contains(RESERVED)
         }
+        Some(("replica-priority", _)) => version.has(Change::PrioritiesBreakTies),
         _ => false,
     }
 }

@@ -152,6 +152,7 @@ impl Cluster {
             client_port: field("client-tcp-port").parse().unwrap_or_default(),
             client_tls_port: field("client-tls-port").parse().unwrap_or_default(),
             zone: field("availability-zone").to_owned(),
+            priority: field("replica-priority").parse().unwrap_or_default(),
         };
         if let Some(names) = names.into_shared() {
             self.view.peer_mut(node).details_mut().names = Some(names);

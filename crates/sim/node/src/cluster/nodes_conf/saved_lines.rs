@@ -55,7 +55,7 @@ impl LineText {
             address: view.address(subject),
             flags: view.flags(subject),
             master: peer.master,
-            epoch: cluster.displayed_config_epoch(subject),
+            epoch: cluster.view.displayed_config_epoch(subject),
             slots: peer.slots.clone(),
             hostname: peer.details().hostname.clone(),
             names: peer.details().names.clone(),
@@ -74,7 +74,7 @@ impl LineText {
         let peer = cluster.view.peer(node);
         let details = peer.details();
         (self.address, self.flags, self.master) == (view.address(node), view.flags(node), peer.master)
-            && self.epoch == cluster.displayed_config_epoch(node)
+            && self.epoch == cluster.view.displayed_config_epoch(node)
             && self.slots == peer.slots
             && (&self.hostname, &self.names, &self.client_ip) == (&details.hostname, &details.names, &details.client_ip)
             && self.shard == cluster.shards.of(node)
@@ -107,7 +107,7 @@ impl SavedLines {
             let weigh = |line: &Line| (line.size(), usize::from(!line.text.is_readable));
             let state = match view.get(node) {
                 Some(peer) if node != view.me() && !view.flags(node).any(NodeFlags::HANDSHAKE) => {
-                    Some((peer.ping_sent(), view.pong_received(node), cluster.shows_as_connected(node)))
+                    Some((peer.ping_sent(), view.pong_received(node), cluster.view.shows_as_connected(node)))
                 }
                 _ => None,
             };

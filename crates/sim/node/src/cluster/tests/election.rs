@@ -68,8 +68,9 @@ fn no_election_is_scheduled_while_the_master_is_healthy_el_2() {
 #[test]
 fn cluster_replica_no_failover_prevents_an_election_el_2() {
     for version in all_versions() {
-        let mut network =
-            Network::with_settings(version, |settings| settings.cluster_replica_no_failover = true);
+        let mut network = Network::with_settings(version, |settings| {
+            settings.cluster_replica_no_failover = rcsim_protocol::settings::NoFailover::Yes
+        });
         assert!(network.fail_master().contains(&Event::CannotFailover { why: CannotFailover::NoFailover }));
         assert_eq!(network.election_start_ms(), None);
     }

@@ -41,6 +41,7 @@ impl View {
             dial_time,
             fail_time,
             voted_time,
+            ballot,
             orphaned_time,
             replicas,
             hostname,
@@ -61,6 +62,7 @@ impl View {
             *dial_time,
             *fail_time,
             *voted_time,
+            *ballot as i64,
             *orphaned_time,
             replicas.len() as i64,
         ];

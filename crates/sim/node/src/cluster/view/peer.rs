@@ -8,6 +8,7 @@ use rcsim_protocol::bus::AnnouncedNames;
 use rcsim_protocol::{Epoch, NodeId, NodeIx, Offset, SlotSet};
 
 use crate::cluster::link::LinkId;
+use crate::cluster::refusals::Ballot;
 
 /// The fields that every message from a node uses, in one cache line (ND-1 … ND-20). Times are Unix ms on my clock.
 #[derive(Clone, Debug)]
@@ -47,6 +48,8 @@ pub struct PeerDetails {
     pub(crate) fail_time: i64,
     /// On a master: when I last voted for one of its replicas (ND-12).
     pub(crate) voted_time: i64,
+    /// This voter's answer in my last election. Set only in versions that count each voter once (DV-137).
+    pub(crate) ballot: Ballot,
     /// The time since when this master has been orphaned; 0 if it is not (ND-14).
     pub(crate) orphaned_time: i64,
     /// This master's replicas (ND-6).
@@ -69,6 +72,7 @@ static NEW: PeerDetails = PeerDetails {
     dial_time: 0,
     fail_time: 0,
     voted_time: 0,
+    ballot: Ballot::Open,
     orphaned_time: 0,
     replicas: Vec::new(),
     has_stale_replica: false,

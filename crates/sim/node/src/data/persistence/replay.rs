@@ -4,8 +4,8 @@
 //! the two bytes after an argument are not checked, and the end of the input is significant (AO-15). A transaction is
 //! returned complete or not at all. No command is run here.
 
-use rcsim_protocol::Command;
 use rcsim_protocol::settings::RenamedCommands;
+use rcsim_protocol::{Change, Command, Version};
 
 use super::damage::DataDamage;
 use crate::command_table::CommandTable;
@@ -23,7 +23,7 @@ pub(crate) struct ReplayedFile {
     /// The commands of a final transaction without EXEC, which must not be run.
     pub(super) without_end: Vec<Command>,
     /// The length to truncate a cut-off file to: the end of the last complete command, or the start of a transaction
-    /// without EXEC. If the file ends mid-command inside a transaction, the MULTI stays in the file (AO-15).
+    /// without EXEC. If the file ends mid-command inside a transaction, most versions leave the MULTI there (AO-15, DV-152).
     pub(super) valid_until: usize,
     /// The file ends in the middle of a command or of a transaction.
     pub(super) is_short: bool,
@@ -42,8 +42,9 @@ pub(super) fn parse_aof(
     start: usize,
     file: &str,
     renamed: &RenamedCommands,
-    table: &CommandTable,
+    server: Version,
 ) -> Result<ReplayedFile, DataDamage> {
+    let table = CommandTable::of(server);
     let mut replay = ReplayedFile { valid_until: start, ..ReplayedFile::default() };
     let mut position = start;
     let mut transaction: Option<Vec<Command>> = None;
@@ -56,6 +57,9 @@ pub(super) fn parse_aof(
         let command = match read_command(bytes, line, &mut position) {
             Ok(command) => command,
             Err(Stop::Early) => {
+                if transaction.is_some() && server.has(Change::TornTransactionIsCut) {
+                    replay.valid_until = before_transaction;
+                }
                 replay.is_short = true;
                 replay.without_end = transaction.unwrap_or_default();
                 return Ok(replay);

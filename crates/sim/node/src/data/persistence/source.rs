@@ -11,7 +11,6 @@ use rcsim_protocol::{Change, Settings, Version};
 use super::damage::DataDamage;
 use super::files::{FileNames, FileSet};
 use super::replay::{ReplayedFile, parse_aof};
-use crate::command_table::CommandTable;
 use crate::data::databases::configured_databases;
 use crate::data::keyspace::Functions;
 use crate::data::rdb::{self, Loaded, LoadedKey};
@@ -92,8 +91,7 @@ fn load_rdb(
 
 /// Parses one AOF file, which may start with an RDB preamble. Expired keys of the preamble are kept (RB-6).
 fn parse_aof_file(name: &str, bytes: &[u8], settings: &Settings, server: Version) -> LogSource {
-    let parse_from =
-        |start| parse_aof(bytes, start, name, &settings.rename_command, CommandTable::of(server));
+    let parse_from = |start| parse_aof(bytes, start, name, &settings.rename_command, server);
     let file = |base, replay| LogSource { name: name.to_owned(), length: bytes.len() as u64, base, replay };
     if !SNAPSHOTS.iter().any(|name| bytes.starts_with(name)) {
         return file(Default::default(), parse_from(0));

@@ -53,23 +53,24 @@ impl Data {
     /// The version whose RDB format the next full sync uses: an older format if any waiting replica needs it (DV-68).
     pub(super) fn rdb_format_for_replicas(&self) -> Version {
         let version = self.behaviour.version;
-        let mut waiting = self.replication.replicas.values().filter(|replica| replica.waits_for_snapshot());
-        let has_older = waiting.any(|replica| self.needs_old_rdb_format(replica));
-        if has_older { version.for_old_replicas() } else { version }
+        let waiting = self.replication.replicas.values().filter(|replica| replica.waits_for_snapshot());
+        let oldest = waiting.filter_map(|replica| self.release_that_limits_format(replica)).min();
+        oldest.map_or(version, |release| version.format_for_replica(release))
     }
 
-    /// Whether a replica needs the old RDB format. Valkey 9.0 sends `redis-cli --rdb` the new format; 9.1 treats the
+    /// The release for which a replica's snapshot must be readable. Valkey 9.0 sends `redis-cli --rdb` the new format; 9.1 treats the
     /// tool as an old replica (RP-33).
-    fn needs_old_rdb_format(&self, replica: &AttachedReplica) -> bool {
+    fn release_that_limits_format(&self, replica: &AttachedReplica) -> Option<Release> {
         let gets_own =
             replica.sync_options.only_snapshot && !self.behaviour.has(Change::RdbToolGetsOldFormat);
-        replica.identity.release < Data::READS_NEW_SNAPSHOTS && !gets_own
+        (!gets_own).then_some(replica.identity.release)
     }
 
     /// Whether a client waits for a snapshot in the old RDB format, which cannot hold this node's hash field TTLs
     /// (RP-33).
     pub(super) fn is_rdb_format_too_old_for(&self, replica: &AttachedReplica) -> bool {
-        let is_old = self.behaviour.has(Change::RdbToolGetsOldFormat) && self.needs_old_rdb_format(replica);
+        let is_old = self.behaviour.has(Change::RdbToolGetsOldFormat)
+            && replica.identity.release < Data::READS_NEW_SNAPSHOTS;
         let has_keys = replica.sync_options.only_functions.is_none();
         is_old && has_keys && replica.waits_for_snapshot() && self.keyspace.has_expiring_fields()
     }
@@ -118,12 +119,12 @@ impl Replication {
 
     /// Picks a fully caught-up replica to take over at shutdown. `None` if any replica is too old to understand the
     /// request (DV-50).
-    pub(crate) fn pick_replica_to_take_over(&self) -> Option<NodeId> {
-        let mut attached = self.replicas.values().filter(|replica| replica.is_attached());
+    pub(crate) fn pick_replica_to_take_over(&self, may_take_over: &dyn Fn(NodeId) -> bool) -> Option<NodeId> {
+        let attached = self.replicas.values().filter(|replica| replica.is_attached());
         if attached.clone().any(|replica| replica.identity.release < Data::TAKES_OVER) {
             return None;
         }
         let has_all = |replica: &&AttachedReplica| replica.is_online() && replica.ack == self.offset;
-        attached.find(has_all)?.identity.node
+        attached.filter(has_all).filter_map(|replica| replica.identity.node).find(|id| may_take_over(*id))
     }
 }

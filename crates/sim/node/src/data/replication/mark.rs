@@ -70,12 +70,15 @@ impl Data {
         self.is_paused && (self.settings.appendonly || self.replication.backlog.is_some())
     }
 
-    /// Deletes all keys without propagating the deletion (AO-19). Some versions overwrite the RDB file too (DV-106).
+    /// Deletes all keys. Most versions do not propagate that (AO-19, DV-153), and some overwrite the RDB file (DV-106).
     pub(crate) fn delete_all(&mut self, cx: &mut Context<'_>) {
         let is_lazy =
             self.behaviour.has(Change::ResetMayFlushLazily) && self.settings.lazyfree_lazy_user_flush;
         if !is_lazy {
             self.execution.freed.push((BulkTask::Reset, self.keyspace.bulk()));
+        }
+        if self.behaviour.has(Change::ResetFlushIsPropagated) {
+            self.propagate(Command::new(["FLUSHALL"]), cx);
         }
         self.delete_without_propagating(Keyspace::clear, cx);
         if self.behaviour.has(Change::ResetRewritesRdb) {

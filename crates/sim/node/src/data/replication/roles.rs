@@ -58,17 +58,22 @@ impl Data {
     }
 
     /// Starts replicating without offering a partial resync, so the offset is 0 until the full sync ends. If the old
-    /// link was already down, its cached offset is kept (DV-21).
+    /// link was already down, its cached offset is kept (DV-21). A newcomer forgets that too, and that it ever had a
+    /// link (DV-150).
     pub(crate) fn replicate_with_full_sync_from(
         &mut self,
         master: Option<SocketAddr>,
+        is_newcomer: bool,
         host: &mut dyn DataHost,
         cx: &mut Context<'_>,
     ) {
         let was_up = self.replication.link.is_up();
         self.replicate_from(master, false, host, cx);
-        if was_up {
+        if was_up || is_newcomer {
             self.replication.cached = None;
+        }
+        if is_newcomer {
+            self.replication.down_since_s = 0;
         }
     }
 

@@ -11,7 +11,7 @@ use std::net::Ipv4Addr;
 use std::sync::LazyLock;
 
 use rcsim_observe::impact::{DownCause, Refusals};
-use rcsim_protocol::{Change, Command, Reply, Version};
+use rcsim_protocol::{Change, Command, Reply};
 
 use crate::cluster::Cluster;
 use crate::command_table::flags::Flags;
@@ -114,7 +114,8 @@ static PLAIN_REQUESTS: LazyLock<[CheckedCommand<'static>; 2]> = LazyLock::new(||
     static COMMANDS: LazyLock<[Command; 2]> =
         LazyLock::new(|| [Command::new(["GET", "key"]), Command::new(["SET", "key", "value"])]);
     COMMANDS.each_ref().map(|command| {
-        let declaration = CommandTable::of(Version::BASELINE).look_up(command).expect("GET and SET exist");
+        let declaration =
+            CommandTable::of(rcsim_protocol::version::BASELINE).look_up(command).expect("GET and SET exist");
         CheckedCommand::new(declaration, command, &SESSION, declaration.flags)
     })
 });

@@ -101,7 +101,7 @@ mod library {
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use rcsim_protocol::{Command, Reply, Version};
+use rcsim_protocol::{Command, Reply};
 use sha1_smol::Sha1;
 
 use crate::command_table::Declaration;
@@ -224,7 +224,7 @@ impl Server {
         let script = command.word(1).unwrap_or_default();
         // A bad shebang is ignored here: EVAL reports it later, in the words of the server version.
         let shebang = match declaration.name {
-            "eval" | "eval_ro" => Shebang::parse(script, Version::BASELINE).ok(),
+            "eval" | "eval_ro" => Shebang::parse(script, rcsim_protocol::version::BASELINE).ok(),
             "evalsha" | "evalsha_ro" => self.scripts.get(script).map(|script| script.shebang),
             "fcall" | "fcall_ro" => self.scripts.functions.flags(script),
             _ => None,

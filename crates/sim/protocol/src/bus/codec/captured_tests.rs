@@ -48,7 +48,7 @@ fn wr_1_real_packets_come_out_byte_for_byte_as_they_went_in() {
         kinds.insert(message.kind());
     }
     let missing: Vec<_> = MessageKind::ALL.into_iter().filter(|kind| !kinds.contains(kind)).collect();
-    assert_eq!(missing, [MessageKind::Module], "no module was at hand");
+    assert_eq!(missing, [MessageKind::Module, MessageKind::AuthNack], "7.0.15 sent neither");
 }
 
 #[test]

@@ -12,8 +12,8 @@ use super::{
 use crate::address::{NodeAddress, NodeHost};
 use crate::bus::gossip::GossipEntry;
 use crate::bus::message::{
-    Body, Extensions, GOSSIP_LEN, HEADER_LEN, Header, Heartbeat, Message, MessageKind, SHORT_HEADER_LEN,
-    Update,
+    Body, Extensions, GOSSIP_LEN, HEADER_LEN, Header, Heartbeat, Message, MessageKind, Refusal,
+    SHORT_HEADER_LEN, Update,
 };
 use crate::bus::names::{self, AnnouncedNames};
 use crate::epoch::Epoch;
@@ -195,6 +195,11 @@ impl RawBody {
             MessageKind::Module => RawBody::Complete(reader.module()?),
             MessageKind::AuthRequest => RawBody::Complete(Body::AuthRequest),
             MessageKind::AuthAck => RawBody::Complete(Body::AuthAck),
+            MessageKind::AuthNack => {
+                let epoch = Epoch(reader.u64()?);
+                let [reason, ..] = *reader.take::<8>()?;
+                RawBody::Complete(Body::AuthNack(Refusal { epoch, reason }))
+            }
             MessageKind::MfStart => RawBody::Complete(Body::MfStart),
         })
     }
@@ -289,6 +294,7 @@ fn read_extensions(header: &RawHeader, reader: &mut PacketReader<'_>) -> Result<
             names::CLIENT_PORT => announced.client_port = payload.u16()?,
             names::CLIENT_TLS_PORT => announced.client_tls_port = payload.u16()?,
             names::ZONE => announced.zone = read_name(payload.rest),
+            names::PRIORITY => announced.priority = payload.u32()?,
             _ => {}
         }
     }

@@ -30,6 +30,10 @@ pub fn encode_into(message: &Message, registry: &Registry, out: &mut Vec<u8>) {
         Body::Fail(node) => writer.bytes(registry.id(*node).as_bytes()),
         Body::Publish(channel, text) | Body::PublishShard(channel, text) => writer.publish(channel, text),
         Body::AuthRequest | Body::AuthAck | Body::MfStart => (),
+        Body::AuthNack(refusal) => {
+            writer.u64(refusal.epoch.0);
+            writer.bytes(&[refusal.reason, 0, 0, 0, 0, 0, 0, 0]);
+        }
         Body::Update(update) => writer.update(update),
         Body::Module(id, kind, payload) => writer.module(id, *kind, payload),
     }
@@ -112,6 +116,7 @@ impl PacketWriter<'_> {
             match value {
                 NameValue::Text(text) => self.padded(text.as_bytes(), length as usize),
                 NameValue::Port(port) => self.padded(&port.to_be_bytes(), length as usize),
+                NameValue::Number(number) => self.padded(&number.to_be_bytes(), length as usize),
             }
         }
         for (node, seconds) in &extensions.forgotten {

@@ -164,6 +164,8 @@ fn wr_8_to_wr_12_the_other_bodies() {
     }
     let publish = packet(|_| Body::PublishShard(bytes("ab"), bytes("xyz")));
     assert_eq!(&publish[2256..], b"\0\0\0\x02\0\0\0\x03abxyz");
+    let refusal = packet(|_| Body::AuthNack(crate::bus::Refusal { epoch: Epoch(258), reason: 3 }));
+    assert_eq!(refusal[2256..], [0, 0, 0, 0, 0, 0, 1, 2, 3, 0, 0, 0, 0, 0, 0, 0], "DV-137");
     let module = packet(|_| Body::Module(*b"moduleid", 7, bytes("load")));
     assert_eq!(&module[2256..], b"moduleid\0\0\0\x04\x07load");
     let slots: SlotSet = Slot::new(8).into_iter().collect();
@@ -204,7 +206,7 @@ fn pk_3_to_pk_6_what_makes_a_packet_ignored() {
     let length = whole.len() as u32;
     assert_eq!(refused(4, &[0, 1]), DecodeError::Truncated { says: 65536 + length, has: whole.len() });
     assert_eq!(refused(8, &[0, 2]), DecodeError::Version(2));
-    assert_eq!(refused(12, &[0, 11]), DecodeError::UnknownType(11));
+    assert_eq!(refused(12, &[0, 12]), DecodeError::UnknownType(12));
     assert_eq!(refused(12, &[0, 3]), DecodeError::Length(length), "too long for a FAIL");
     assert_eq!(refused(12, &[0, 7]), DecodeError::Length(length), "too short for an UPDATE");
     assert_eq!(refused(12, &[0, 4]), DecodeError::Length(length), "a PUBLISH of a very long channel");

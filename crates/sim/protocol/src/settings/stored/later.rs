@@ -18,6 +18,60 @@ stored! {
     "slot-migration-max-failover-repl-bytes" = "0", Text by memory_or_unlimited, AtRunTime, DataPath,
         "the unsent bytes with which the source of a slot migration may pause writes; -1 means any" since - Valkey90;
 
+    "cluster-bus-port-protected-mode" = "no", YesNo, AtRunTime, Outside,
+        "a node whose cluster bus has no TLS refuses to start (DV-55)" since Redis810 -;
+
+    "repl-compression" = "no", Text, AtRunTime, DataPath,
+        "how the replication stream is compressed: a word in Valkey, and a level in Redis" since Redis810 Valkey92;
+    "repl-compression-max-latency" = "100", Milliseconds(0, I32), AtRunTime, DataPath,
+        "how long a master may hold writes back in order to compress them" since Redis810 -;
+    "repl-throttling-enabled" = "no", YesNo, AtRunTime, DataPath,
+        "a master slows its clients down while a replica lags" since - Valkey92;
+    "forkless-infrastructure-enabled" = "no", YesNo, AtStart, DataPath,
+        "snapshots can be made without a fork" since - Valkey92;
+    "forkless-policy" = "require-fork", Choice["require-fork", "prefer-forkless"], AtRunTime, DataPath,
+        "whether snapshots are made with a fork" since - Valkey92;
+    "priority-preemptive-poll-interval-us" = "2000", Count(0, I32), AtRunTime, Outside,
+        "how often a busy node interrupts its clients for the bus and replication" since - Valkey92;
+    "priority-subnets" = "", Text, AtRunTime, Outside,
+        "the addresses whose clients are served first" since - Valkey92;
+    "maxclients-reserved" = "0", Count(0, u32::MAX), AtRunTime, DataPath,
+        "how many connections are kept free for those clients" since - Valkey92;
+    "maxmemory-scripts" = "0", Text, AtRunTime, DataPath,
+        "the memory that cached scripts may take" since - Valkey92;
+    "hotkeys-sampling-percentage" = "1", Count(1, 100), AtRunTime, Outside,
+        "the share of commands that the search for hot keys looks at" since - Valkey92;
+    "hotkeys-top-k" = "0", Count(0, 1000), AtRunTime, Outside,
+        "how many hot keys are listed; 0 means none" since - Valkey92;
+    "hotkeys-window-seconds" = "1", Seconds(1, 300), AtRunTime, Outside,
+        "the period over which hot keys are counted" since - Valkey92;
+    "backupdirname" = "backupdir", Text, AtStart, Outside,
+        "the folder into which BACKUP writes" since Redis810 -;
+    "backup-sealed-ttl" = "0", Seconds(0, I64), AtRunTime, Outside,
+        "how long a finished backup is kept; 0 means for ever" since Redis810 -;
+    "preload-file" = "", Text, AtStart, DataPath,
+        "a file that is loaded at the start instead of the node's own" since Redis810 -;
+    "hash-min-template-entries" = "0", Count(0, I64), AtRunTime, Outside,
+        "the fewest fields of a hash that shares its field names with others" since Redis810 -;
+    "hash-max-template-entries" = "0", Count(0, I64), AtRunTime, Outside,
+        "the most fields of such a hash" since Redis810 -;
+    "hash-rdb-load-min-template-entries" = "0", Count(0, I64), AtRunTime, Outside,
+        "the fewest fields of a hash that gets shared field names during a load" since Redis810 -;
+    "hash-rdb-load-max-template-entries" = "0", Count(0, I64), AtRunTime, Outside,
+        "the most fields of a hash that gets shared field names during a load" since Redis810 -;
+    "hash-rdb-load-template-disassembly-threshold" = "0", Count(0, I64), AtRunTime, Outside,
+        "how many hashes must share field names for them to stay shared after a load" since Redis810 -;
+    "bitmap-default-roaring" = "no", YesNo, AtRunTime, DataPath,
+        "new bitmaps are compressed" since Redis812 -;
+    "stream-stats" = "no", YesNo, AtRunTime, Outside,
+        "INFO shows statistics of streams" since Redis812 -;
+    "off-cpu-tracking" = "yes", YesNo, AtRunTime, Outside,
+        "measure how long the main thread waits for a processor" since Redis812 -;
+    "config-rewrite-source-aware" = "no", YesNo, AtStart, Outside,
+        "CONFIG REWRITE considers which file each setting came from" since Redis812 - (hidden);
+    "io-threads-client-types" = "all", Text, AtStart, Outside,
+        "the kinds of clients that I/O threads serve" since Redis812 -;
+
     "rdb-version-check" = "strict", Choice["strict", "relaxed"], AtRunTime, DataPath,
         "whether the node tries to load snapshots of unknown versions" since - Valkey81;
     "aof-load-corrupt-tail-max-size" = "0", Count(0, I64), AtRunTime, DataPath,
@@ -85,6 +139,16 @@ stored! {
         "the field of a client's certificate that names its user" since Redis86 Valkey90;
     "tls-auto-reload-interval" = "0", Seconds(0, I32), AtRunTime, Outside,
         "how often certificates are read again; 0 means never" since - Valkey91;
+    "tls-expected-peer-name" = "", Text, AtRunTime, Outside,
+        "the name that the certificate of another node must have" since Redis810 -;
+    "tls-groups" = "", Text, AtRunTime, Outside,
+        "the groups that TLS may use for its key exchange" since Redis812 Valkey92;
+    "tls-alt-cert-file" = "", Text, AtRunTime, Outside,
+        "a second certificate, for clients that cannot use the first" since - Valkey92;
+    "tls-alt-key-file" = "", Text, AtRunTime, Outside,
+        "the private key of the second certificate" since - Valkey92;
+    "tls-alt-key-file-pass" = "", Text, AtRunTime, Outside,
+        "the password of that key" since - Valkey92;
     "unixsocketgroup" = "", Text, AtStart, Outside,
         "the group that owns the Unix socket" since - Valkey80;
     "mptcp" = "no", YesNo, AtStart, Outside,

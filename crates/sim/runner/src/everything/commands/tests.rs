@@ -391,7 +391,17 @@ fn a_negative_offset_is_left_out_only_in_the_releases_that_may_count_it_from_the
     let words = Vec::from_iter("ZRANGESTORE a b 0 2 BYSCORE LIMIT -1 3".split(' ').map(str::to_owned));
     let releases = rcsim_protocol::settings::Releases::ALL.iter();
     let drawn = Vec::from_iter(releases.filter(|release| !is_left_out(&words, *release)));
-    assert_eq!(drawn, [Release::Redis70, Release::Redis72, Release::Redis86, Release::Redis88]);
+    assert_eq!(
+        drawn,
+        [
+            Release::Redis70,
+            Release::Redis72,
+            Release::Redis86,
+            Release::Redis88,
+            Release::Redis810,
+            Release::Redis812
+        ]
+    );
 }
 
 #[test]

@@ -10,7 +10,7 @@ use super::menu::{STREAM_CONFLICT, is_unsafe_in_transaction};
 use super::themes::Oracle;
 use crate::everything::actions::{command, contains, equals, host, restart};
 use crate::everything::dice::ms;
-use crate::everything::setup::Setup;
+use crate::everything::setup::{Setup, overwrite};
 use crate::everything::themes::Sequence;
 use crate::nemesis::ID_PREFIX;
 
@@ -81,6 +81,12 @@ impl<'a, 'd> Traffic<'a, 'd> {
         self.misleading.extend(self.writer.menu.kinds.contains(&Kind::HyperLogLog).then_some("READONLY"));
         // A save that spans DEBUG LOADAOF leaves a negative count of changes, and the next reload is propagated.
         self.misleading.extend((oracle == Oracle::Reload).then_some("BGSAVE"));
+        let menu = &self.writer.menu;
+        let has_expired_fields =
+            menu.expires_fields || (menu.keeps_expired && menu.kinds.contains(&Kind::Hash));
+        if oracle == Oracle::Reload && has_expired_fields && self.setup.steering.avoids("omitted-field") {
+            overwrite(&mut self.scenario.cluster.settings, "aof-use-rdb-preamble", "yes");
+        }
         let settings = &self.scenario.cluster.settings;
         let lacks_preamble =
             settings.iter().any(|(name, value)| name == "aof-use-rdb-preamble" && value == "no");

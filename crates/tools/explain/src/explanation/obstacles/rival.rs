@@ -1,6 +1,6 @@
 //! Explains a promotion by comparing the winner with the other replicas of the same master.
 
-use rcsim_observe::reason::PromotionCause;
+use rcsim_observe::reason::{CannotFailover, PromotionCause};
 use rcsim_observe::{Event, Place};
 use rcsim_protocol::NodeIx;
 use rcsim_report::candidacy::Candidacy;
@@ -61,7 +61,8 @@ pub(super) fn explain<'a>(
     }
 }
 
-/// Why this replica won an election, and not the next one. `None` if no other replica had scheduled one.
+/// Why this replica won an election, and not the next one. `None` if no other replica had scheduled one, or if
+/// the winner was refused and stood again while the other one waited: then their delays do not explain the result.
 pub(in crate::explanation) fn why_elected(run: RecordedRun<'_>, promotion: usize) -> Option<String> {
     let record = &run.records[promotion];
     let Event::Promoted { cause: PromotionCause::Election, old_master: Some(master), .. } = record.event
@@ -79,6 +80,12 @@ pub(in crate::explanation) fn why_elected(run: RecordedRun<'_>, promotion: usize
             if is_current { last_candidacy(run, place, attempt.first, promotion) } else { None }
         });
     let next = rivals.min_by_key(|rival| rival.due_ns)?;
+    let refusal = run.last_at(winner.place, 0..promotion, |event| {
+        matches!(event, Event::CannotFailover { why: CannotFailover::Refused })
+    });
+    if refusal.is_some_and(|refusal| run.records[refusal].at_ns as i64 >= next.scheduled_ns()) {
+        return None;
+    }
     Some(winner.why_ahead_of(&next, &run.names_at(record.at_ns).node(master), &run.names))
 }
 

@@ -177,6 +177,13 @@ impl Kernel {
                 self.stores.put_words(call.arguments[3], [is_on.into()]);
                 return Ok(0);
             }
+            // Only the first field is filled in, which is all that a server reads to learn that its client has left.
+            (IPPROTO_TCP, libc::TCP_INFO) if socket.family != libc::AF_UNIX => {
+                let state = socket.tcp_state();
+                self.stores.put(call.arguments[3], &[state]);
+                self.stores.put_int(call.arguments[4], 1);
+                return Ok(0);
+            }
             (SOL_SOCKET, libc::SO_DOMAIN) => socket.family,
             (SOL_SOCKET, libc::SO_ACCEPTCONN) => matches!(socket.role, Role::Listener(_)).into(),
             (SOL_SOCKET, libc::SO_SNDBUF) => socket.options.send_buffer.unwrap_or(default_send_buffer) as i32,
@@ -200,5 +207,27 @@ impl Kernel {
         let error = connection.error.take();
         self.report(if error.is_none() { LoopStep::Connected(id) } else { LoopStep::Lost(id) });
         Ok(error.unwrap_or(0))
+    }
+}
+
+impl super::Socket {
+    /// The number by which Linux names the state of the socket in TCP_INFO.
+    fn tcp_state(&self) -> u8 {
+        const ESTABLISHED: u8 = 1;
+        const SYN_SENT: u8 = 2;
+        const FIN_WAIT2: u8 = 5;
+        const CLOSE: u8 = 7;
+        const CLOSE_WAIT: u8 = 8;
+        const LISTEN: u8 = 10;
+        let Some(connection) = self.connection() else {
+            return if matches!(self.role, Role::Listener(_)) { LISTEN } else { CLOSE };
+        };
+        match (connection.phase, connection.has_received_end, connection.has_sent_end) {
+            (super::Phase::Connecting, ..) => SYN_SENT,
+            (super::Phase::Established, false, false) => ESTABLISHED,
+            (super::Phase::Established, true, false) => CLOSE_WAIT,
+            (super::Phase::Established, false, true) => FIN_WAIT2,
+            _ => CLOSE,
+        }
     }
 }
