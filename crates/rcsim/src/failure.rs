@@ -6,7 +6,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::PathBuf;
 
 use rcsim_observe::binaries::BinaryReport;
-use rcsim_observe::{Finding, FindingKind, Summary, Verdict};
+use rcsim_observe::{Finding, FindingKind, Summary};
 use rcsim_report::failed_application::ASSERTION_ID;
 use rcsim_report::requests::RunRequests;
 use rcsim_report::{Interest, Plain, RunInfo, human, shell};
@@ -100,7 +100,7 @@ impl Failure {
 
 /// The finding has only the first line of the text.
 fn add_assertion(summary: &mut Summary, text: &str) {
-    summary.verdict = summary.verdict.max(Verdict::Violated);
+    rcsim_runner::mark_failed_assertion(summary);
     let first_line = text.lines().next().unwrap_or_default().to_owned();
     summary.findings.push(Finding::new(
         ASSERTION_ID.to_owned(),

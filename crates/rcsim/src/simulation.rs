@@ -4,7 +4,7 @@ use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::fmt;
 
-use rcsim_observe::summary::{NodeSummary, Summary, Verdict};
+use rcsim_observe::summary::{NodeSummary, Summary};
 use rcsim_observe::{FaultLedger, Finding, Names, Operation, Record, WorldView};
 use rcsim_protocol::Reply;
 use rcsim_runner::{JudgedRun, SteeredRun};
@@ -258,7 +258,7 @@ impl Simulation {
         self.restrict(summary, completed)
     }
 
-    /// Makes the verdict [`Verdict::Vacuous`] if an invariant was not judged, for example because the test ends before the
+    /// Makes the verdict [`Vacuous`](crate::prelude::Verdict::Vacuous) if an invariant was not judged, for example because the test ends before the
     /// cluster had to recover. For a scenario, [`require_judged`](crate::require_judged) does the same.
     #[must_use]
     pub fn requiring_judged(mut self) -> Simulation {
@@ -298,7 +298,7 @@ impl Simulation {
             let valid = count_valid_findings(&summary.findings, &self.run);
             summary.findings.truncate(valid);
             summary.losses.clear();
-            summary.verdict = Verdict::Unknown;
+            rcsim_runner::withdraw_verdict(&mut summary);
         }
         summary
     }

@@ -126,6 +126,78 @@ fn an_operation_that_a_fault_has_hit_may_fail() {
 }
 
 #[test]
+fn a_fault_does_not_excuse_a_failure_that_it_cannot_have_caused() {
+    let harms_with = |fault: Value, entry: Value| {
+        let timeline = json!([{ "at": "500ms", "crash": "n4" }, fault, entry]);
+        harms(&report(&scenario(json!({ "timeline": timeline, "clients": [] }))), false).join(" ")
+    };
+    let pause = |node| json!({ "at": "1s", "pause": node, "for": "2s" });
+    assert_eq!(harms_with(pause("n5"), command("n1", "CONFIG SET no-such-setting 1")), "failed-operation");
+    assert_eq!(harms_with(pause("n5"), command("n4", "SAVE")), "failed-operation");
+    let while_down = json!({ "at": "4s", "command": { "node": "n1", "argv": ["SET", "b", "1"] } });
+    let isolate = json!({ "at": "1s", "partition": [["n1"], ["n2", "n3", "n5", "n6"]], "for": "5s" });
+    assert_eq!(harms_with(isolate, while_down), "");
+    let fill_disk = |node| json!({ "at": "1s", "disk": { "node": node, "full": true }, "for": "4s" });
+    // The node also exits, because it cannot save the failure of n4 in its nodes.conf.
+    assert_eq!(harms_with(fill_disk("n2"), command("n2", "SAVE")), "stopped-node");
+    assert_eq!(
+        harms_with(fill_disk("n2"), command("n1", "CONFIG SET no-such-setting 1"))
+            .matches("failed-operation")
+            .count(),
+        1
+    );
+}
+
+#[test]
+fn a_script_that_ends_with_an_error_reply_has_failed() {
+    let exit_code = |script: &str| {
+        let keys = json!({ "cluster": with_password("pw"), "timeline": [{ "at": "2s", "sh": script }], "clients": [] });
+        report(&scenario(keys))["exit"].take()
+    };
+    assert_eq!(exit_code("redis-cli -h n4 CLUSTER FAILOVER"), 5);
+    assert_eq!(exit_code("printf 'ALL DONE\\n\\n'"), 0);
+    assert_eq!(exit_code("REDISCLI_AUTH=pw redis-cli -h n4 CLUSTER FAILOVER"), 0);
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_client_that_fails_now_and_then_never_passes_by_luck() {
+    let client = json!({ "name": "app", "rate": "100/s", "concurrency": 200, "wait": { "replicas": 1 } });
+    let keys = json!({ "clients": [client], "timeline": [{ "at": "2s", "crash": "n1" }], "until": "30s" });
+    for seed in 1..=6 {
+        let mut harmed = scenario(keys.clone());
+        harmed["seed"] = seed.into();
+        assert_eq!(harms(&report(&harmed), false), ["failing-client"], "seed {seed}");
+    }
+}
+
+#[test]
+fn a_restart_ends_a_crash_for_a_deadline_only_if_the_cluster_has_needed_it() {
+    let exit_code = |nodes: Value, within: &str| {
+        let timeline = json!([{ "at": "2s", "crash": nodes }, { "at": "12s", "restart": nodes }]);
+        let expect = json!([{ "eventually": "slots-covered", "within": within }]);
+        report(&scenario(json!({ "timeline": timeline, "expect": expect, "clients": [] })))["exit"].take()
+    };
+    assert_eq!(exit_code(json!(["n1", "n2"]), "5s"), 0);
+    assert_eq!(exit_code(json!(["n1", "n2"]), "500ms"), 3);
+    // The failover has come too late, long before the restart.
+    assert_eq!(exit_code(json!(["n1"]), "500ms"), 3);
+}
+
+#[test]
+fn the_restart_of_another_node_does_not_excuse_a_late_failover() {
+    let timeline = json!([{ "at": "1s", "crash": "n6" }, { "at": "2s", "crash": "n1" }, { "at": "12s", "restart": "n6" }]);
+    let ended = report(&scenario(json!({
+        "cluster": { "settings": { "cluster-node-timeout": "8s" } },
+        "timeline": timeline,
+        "expect": [{ "eventually": "slots-covered", "within": "8s" }],
+        "until": "30s",
+        "clients": [],
+    })));
+    assert_eq!(ended["exit"], 3, "{}", ended["verdict_text"]);
+}
+
+#[test]
 fn a_fault_lasts_for_its_whole_length_whatever_until_says() {
     let limit = json!([{ "longest-outage": "15s" }]);
     for fault in ["pause", "crash"] {
@@ -296,6 +368,13 @@ fn the_slots_of_a_stranger_count_only_after_it_has_met_the_cluster() {
     };
     let apart = lost_writes(&[]);
     assert_eq!(apart.code, 0, "{}", apart.stdout);
+    // A real loss still shows while the stranger is apart.
+    let emptied = lost_writes(&[json!({ "at": "8s", "crash": "n1", "for": "200ms" })]);
+    assert!(
+        emptied.code == 1 && emptied.stdout.contains("acknowledged writes were lost"),
+        "{}",
+        emptied.stdout
+    );
     let met = lost_writes(&[json!({ "at": "8s", "cli": "-h n1 CLUSTER MEET 10.0.0.7 6379" })]);
     assert!(met.code == 1 && met.stdout.contains("acknowledged writes were lost"), "{}", met.stdout);
 }

@@ -231,12 +231,7 @@ impl ImpactMeter {
             evictions: self.evictions.clone(),
             open_slots,
             failed_operations: operations::without_repetitions(self.failed_operations(world, end_ns)),
-            failing_clients: end_state::failing_clients(
-                results.operations,
-                results.client_failures,
-                &shards,
-                recovered_ns..clients_end_ns,
-            ),
+            failing_clients: end_state::failing_clients(results, &shards, recovered_ns..clients_end_ns),
             data_losses: results.lost_keys.map(|it| it.data.clone()).unwrap_or_default(),
             lost_client_keys: results.lost_keys.map(|it| it.of_clients),
             has_data_set: results.lost_keys.is_some() && judge.ledger().has_data_set(),

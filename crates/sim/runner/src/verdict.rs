@@ -16,7 +16,7 @@ use crate::assumptions::untested_assumptions;
 use crate::expectations::ExpectationResults;
 use crate::impact::ImpactMeter;
 use crate::options::{KnownWeaknesses, Options};
-pub(crate) use harms::{CLIENT_GRACE_NS, lasting_outage, mark_lasting_findings};
+pub(crate) use harms::{CLIENT_GRACE_NS, ERRORS_OF_FAULTS, lasting_outage, mark_lasting_findings};
 
 /// Why a finding is reported but does not count.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -81,6 +81,16 @@ pub(crate) fn add_doubt(run: &mut Summary, doubt: Doubt) {
 /// For a run that was cut short, or whose reruns were. What was left out might have changed the verdict.
 pub(crate) fn mark_undecided(run: &mut Summary) {
     run.verdict = run.verdict.max(Verdict::Unknown);
+}
+
+/// For a run in which a server binary could not be simulated. Nothing after that moment counts, for or against it.
+pub const fn withdraw_verdict(run: &mut Summary) {
+    run.verdict = Verdict::Unknown;
+}
+
+/// For a run that a test's own assertion has rejected.
+pub fn mark_failed_assertion(run: &mut Summary) {
+    run.verdict = run.verdict.max(Verdict::Violated);
 }
 
 /// For a run that went differently the second time. That overrides every other verdict.

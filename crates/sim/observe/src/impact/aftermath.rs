@@ -72,7 +72,7 @@ pub enum OperationFailure {
     Aborted,
 }
 
-/// A client that is stuck at the end, or whose latest read or write for some shard failed.
+/// A client that is stuck at the end, whose latest read or write for some shard failed, or that keeps failing now and then.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FailingClient {
     /// Its number, from 0.

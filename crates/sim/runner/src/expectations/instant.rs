@@ -28,6 +28,24 @@ pub(super) fn holds_now(
     holds(state, eyes.as_deref(), &world.at(now_ns))
 }
 
+/// Whether the other running nodes are enough to serve all slots: they are a majority of the masters with slots, and have a
+/// replica of each of the rest.
+pub(super) fn can_recover_without(nodes: &Target, world: &World, now_ns: u64) -> bool {
+    let view = world.at(now_ns);
+    let missing = world.nodes_of_target(nodes);
+    let is_there = |place: &Place| view.process(*place) == Process::Running && !missing.contains(place);
+    let runs = |node| view.place_of(node).is_some_and(|place| is_there(&place));
+    let mut witnesses =
+        (0..view.place_count()).map(Place).filter(is_there).filter_map(|place| view.node(place));
+    witnesses.any(|witness| {
+        let mut masters = Vec::new();
+        witness.visit_masters_with_slots(&mut |master, _, _| masters.push(master));
+        let (alive, dead): (Vec<_>, Vec<_>) = masters.into_iter().partition(|master| runs(*master));
+        alive.len() > dead.len()
+            && dead.iter().all(|master| witness.replicas_of(*master).into_iter().any(runs))
+    })
+}
+
 /// Whether an expectation says nothing about a node that is no replica.
 pub(super) fn is_about_replicas(spec: &Expectation) -> bool {
     matches!(

@@ -53,7 +53,9 @@ use rcsim_observe::{
     Application, Consistency, ExpectationPosition, FaultLedger, Finding, Impact, LastingOutage, Record,
     Shortfall, Subject, Unjudged,
 };
-use rcsim_scenario::{Action, ClientSpec, Edge, EventFilter, Expectation, Span, StepKind};
+use rcsim_scenario::{
+    Action, ActionKind, ClientSpec, Edge, EventFilter, Expectation, Span, StepKind, Target,
+};
 use rcsim_world::{CommandResult, EntryEdge, World};
 
 use crate::clients::answered;
@@ -223,15 +225,20 @@ impl Expectations {
         let entry = &world.plan()[edge.entry as usize];
         for item in &mut self.items {
             let Expectation::Eventually { within, of, .. } = &item.spec else { continue };
+            // A crash ends at its restart. But a restart that the cluster does not need must not give a late failover a
+            // second chance, unless the crash has named its length.
+            let is_needed = || {
+                item.log.is_some_and(|log| self.logs[log].is_absent_since_before(edge.at_ns))
+                    && !instant::can_recover_without(&Target::TargetsOf(entry.id.clone()), world, edge.at_ns)
+            };
+            let ends_crash = entry.parent_for(StepKind::Restart).is_some()
+                || (entry.kind() == ActionKind::Restart && is_needed());
             match of {
                 Some(anchor) if sentence::is_meant(anchor, entry) && anchor.edge == edge.edge => {
                     item.limits.begin(edge.at_ns, within.as_nanos());
                 }
                 // Only the last fault counts. The time limit of a check counts from the check.
-                // A crash with `for` ends at its restart.
-                None if (entry.kind().is_fault() || entry.parent_for(StepKind::Restart).is_some())
-                    && item.checked_ns.is_none() =>
-                {
+                None if (entry.kind().is_fault() || ends_crash) && item.checked_ns.is_none() => {
                     item.limits.clear();
                     if edge.edge == Edge::End && !self.changes.has_active_fault() {
                         item.limits.begin(edge.at_ns, within.as_nanos());

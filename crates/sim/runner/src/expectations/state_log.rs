@@ -57,6 +57,11 @@ impl StateLog {
         self.absences.last().filter(|last| last.until_ns == OPEN).map(|last| last.last_why.as_str())
     }
 
+    /// Whether the state has been missing without a break since before this time.
+    pub(super) fn is_absent_since_before(&self, at_ns: u64) -> bool {
+        self.absences.last().is_some_and(|last| last.until_ns == OPEN && last.from_ns < at_ns)
+    }
+
     pub(super) fn observe(&mut self, record: &Record, world: &World) {
         if may_change_a_state(&record.event) && (self.is_followed || self.why_absent().is_none()) {
             self.look(world, record.at_ns);

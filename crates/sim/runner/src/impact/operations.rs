@@ -10,6 +10,8 @@ use rcsim_protocol::{Reply, SharedSort};
 use rcsim_scenario::{Action, Argument, Entry, ReplyPattern};
 use rcsim_world::CommandResult;
 
+use crate::verdict::ERRORS_OF_FAULTS;
+
 /// The exit status after SIGKILL.
 const KILLED: i32 = 137;
 /// The second word of these commands is a subcommand, and so no secret.
@@ -97,11 +99,16 @@ fn failure_of(program: &ProgramRun, timeline: &[Entry], end_ns: u64) -> Option<F
         return None;
     }
     let (tool, expected, task) = match &timeline.iter().find(|entry| entry.id == program.id)?.action {
-        Action::Cli { prints, .. } if status == Some(0) && !prints.is_empty() => return None,
+        Action::Cli { prints, .. } | Action::Script { prints, .. }
+            if status == Some(0) && !prints.is_empty() =>
+        {
+            return None;
+        }
         Action::Cli { exit, .. } => {
             ("redis-cli", exit, program.line.split(' ').skip_while(|word| *word != "--cluster").nth(1))
         }
-        Action::Script { exit, .. } if status != Some(0) => ("a script", exit, None),
+        // A script whose last word is a server's error has not done its job, whatever its status says.
+        Action::Script { exit, .. } => ("a script", exit, None),
         _ => return None,
     };
     let failure = match status {
@@ -121,13 +128,35 @@ fn failure_of(program: &ProgramRun, timeline: &[Entry], end_ns: u64) -> Option<F
     })
 }
 
+/// The codes with which a node refuses a wrong command. A script may print other words in capitals.
+const ERRORS_OF_COMMANDS: [&str; 18] = [
+    "BUSYGROUP",
+    "BUSYKEY",
+    "CROSSSLOT",
+    "DENIED",
+    "ERR",
+    "EXECABORT",
+    "INVALIDOBJ",
+    "NOAUTH",
+    "NOGROUP",
+    "NOMASTERLINK",
+    "NOPERM",
+    "NOPROTO",
+    "NOSCRIPT",
+    "NOTBUSY",
+    "OOM",
+    "UNKILLABLE",
+    "WRONGPASS",
+    "WRONGTYPE",
+];
+
 /// redis-cli exits with 0 after an error reply. In a pipe it prints the error and an empty line, unlike for any other reply.
 fn printed_error(program: &ProgramRun) -> Option<&str> {
     let text = &program.output.iter().rfind(|said| !said.is_error)?.text;
     let error = text.strip_prefix("(error) ").or_else(|| text.strip_suffix("\n\n"))?.trim_end();
     let (code, _) = error.split_once(' ')?;
-    (code.len() > 2 && code.bytes().all(|letter| letter.is_ascii_uppercase()) && !error.contains('\n'))
-        .then_some(error)
+    let is_code = ERRORS_OF_FAULTS.contains(&code) || ERRORS_OF_COMMANDS.contains(&code);
+    (is_code && !error.contains('\n')).then_some(error)
 }
 
 /// An error up to the place where it repeats arguments, which may hold a password.

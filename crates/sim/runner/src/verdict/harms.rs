@@ -24,6 +24,21 @@ const NEVER_ACROSS: [LossCause; 7] = [
     LossCause::LateWrite,
     LossCause::AofPolicy,
 ];
+/// The codes with which a node refuses a sound command because of its state. Any other error means a wrong command.
+pub(crate) const ERRORS_OF_FAULTS: [&str; 12] = [
+    "ASK",
+    "BUSY",
+    "CLUSTERDOWN",
+    "IOERR",
+    "LOADING",
+    "MASTERDOWN",
+    "MISCONF",
+    "MOVED",
+    "NOREPLICAS",
+    "READONLY",
+    "TRYAGAIN",
+    "UNBLOCKED",
+];
 /// A client may need this long to notice a recovery, in ns.
 pub(crate) const CLIENT_GRACE_NS: u64 = 10_000_000_000;
 
@@ -92,12 +107,33 @@ fn demonstrates(plan: &Scenario, finding: &Finding, harm: &RunHarm) -> bool {
 fn is_unexcused(failed: &FailedOperation, plan: &Scenario, run: &Summary) -> bool {
     let Some((ledger, start_ns)) = attempt_behind(failed, run) else { return false };
     let overlaps =
-        |it: &FaultExecution| it.start_ns <= failed.at_ns && it.end_ns.is_none_or(|end| end >= start_ns);
+        |it: &&FaultExecution| it.start_ns <= failed.at_ns && it.end_ns.is_none_or(|end| end >= start_ns);
+    let has_hit = |fault: &FaultLedger| {
+        let is_of_disk = fault.kind == Some(ActionKind::Disk);
+        fault.executions.iter().filter(overlaps).any(|it| can_cause(it, is_of_disk, failed))
+    };
     let mut faults =
         run.faults.iter().filter(|it| it.id != ledger.id && it.kind.is_some_and(ActionKind::is_fault));
     plan.entry(&ledger.id).is_some_and(|entry| must_succeed(entry, ledger, failed))
         && failed.failure != OperationFailure::Killed
-        && !faults.any(|it| it.executions.iter().any(overlaps))
+        && !faults.any(has_hit)
+}
+
+/// Whether a fault can make an operation fail in this way. Programs, failovers and migrations involve several nodes.
+fn can_cause(fault: &FaultExecution, is_of_disk: bool, failed: &FailedOperation) -> bool {
+    match (&failed.failure, &failed.node) {
+        (OperationFailure::Refused(error), node) => {
+            // A SAVE on a full disk gets a plain ERR.
+            let has_broken_disk =
+                is_of_disk && node.as_ref().is_some_and(|node| fault.targets.contains(node));
+            has_broken_disk || error.split(' ').next().is_some_and(|code| ERRORS_OF_FAULTS.contains(&code))
+        }
+        (OperationFailure::NoReply, Some(node)) => {
+            fault.targets.is_empty()
+                || fault.targets.iter().chain(fault.sides.iter().flatten()).any(|it| it == node)
+        }
+        _ => true,
+    }
 }
 
 /// Returns the index of a failure in the report's list, which has so far only the first one of an entry that repeats.
