@@ -41,6 +41,7 @@ mypy ../../scripts/{client-suites,redis-suite} \
 mypy ../../scripts/doctor-incidents
 mypy ../../scripts/check-causes.py
 mypy ../../scripts/compare-speed.py
+mypy ../../scripts/new_release.py
 mypy ../../scripts/compare-profiles.py ../../scripts/compare-profiles/load.py
 mypy ../../crates/tools/app-test/src/suite/reporter.py
 mypy ../../crates/client-suite/tests/reference
