@@ -143,7 +143,9 @@ fn version(image: &str) -> Option<Version> {
     if is_valkey_7(image) {
         return Some(Version::of_release(ServerFamily::Redis, (7, 2)));
     }
-    let of_family = |family| match patch.filter(|_| Some(release.0) == major && minor.is_some()) {
+    let names_series = Some(release.0) == major && minor.is_some();
+    let patch = if names_series { patch } else { None };
+    let of_family = |family| match patch {
         Some(patch) => Version::of_exact_release(family, [release.0, release.1, patch]),
         None => Version::newest_up_to(family, release),
     };
