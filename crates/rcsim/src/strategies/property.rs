@@ -106,10 +106,10 @@ impl Property {
         self.labelled(name)
     }
 
-    /// Expects that no outage lasts longer than this, as the row `down` of a report measures it.
+    /// Expects that no outage lasts longer than this, counting the time in which a slot only refuses writes.
     pub fn recovers_within(self, limit: impl Into<Span>) -> Property {
         let limits = OutageLimits(SpanBounds { at_least: None, at_most: Some(limit.into()) });
-        self.expecting("recovers", Expectation::LongestOutage { limits, writes: false })
+        self.expecting("recovers", Expectation::LongestOutage { limits, writes: None })
     }
 
     /// Expects that no write is lost for which WAIT returned at least `replicas`. With 0, every acknowledged write counts.

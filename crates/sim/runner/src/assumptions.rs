@@ -190,8 +190,10 @@ fn is_about_cost(plan: &Scenario, finding: &Finding, run: &Summary) -> bool {
     match expectation_of_finding(plan, finding) {
         None => finding.kind == FindingKind::Liveness,
         Some(Expectation::Eventually { .. } | Expectation::Availability { .. }) => true,
-        Some(Expectation::LongestOutage { limits, .. } | Expectation::TimeDown { limits, .. }) => {
-            let exceeds = |most: Span| run.impact.down_ns().is_some_and(|down_ns| down_ns > most.as_nanos());
+        Some(Expectation::LongestOutage { limits, writes } | Expectation::TimeDown { limits, writes }) => {
+            let counts_writes = limits.counts_writes(*writes);
+            let down_ns = if counts_writes { run.impact.without_writes_ns() } else { run.impact.down_ns() };
+            let exceeds = |most: Span| down_ns.is_some_and(|down_ns| down_ns > most.as_nanos());
             limits.0.at_least.is_none() || limits.0.at_most.is_some_and(exceeds)
         }
         Some(Expectation::LostAcknowledgedWrites(LostWrites { count, .. })) => {

@@ -141,7 +141,11 @@ fn harms_behind(
         Expectation::LongestOutage { limits, writes }
             if limits.0.at_least.is_none() && slack_ns.is_none() =>
         {
-            long_outages(summary, writes, limits.0.at_most.map_or(0, |it| it.as_nanos()))
+            long_outages(
+                summary,
+                limits.counts_writes(writes),
+                limits.0.at_most.map_or(0, |it| it.as_nanos()),
+            )
         }
         _ => Vec::new(),
     }

@@ -14,24 +14,24 @@ pub(super) struct OutageLimit {
     /// Whether it is about the sum of all outages, instead of the longest.
     pub(super) is_total: bool,
     pub(super) counts_writes: bool,
+    /// Whether the scenario asks for that in so many words.
+    names_writes: bool,
 }
 
 impl OutageLimit {
     pub(super) fn of(spec: &Expectation) -> Option<OutageLimit> {
-        match *spec {
-            Expectation::LongestOutage { limits, writes } => {
-                Some(OutageLimit { bounds: limits.0, is_total: false, counts_writes: writes })
-            }
-            Expectation::TimeDown { limits, writes } => {
-                Some(OutageLimit { bounds: limits.0, is_total: true, counts_writes: writes })
-            }
-            _ => None,
-        }
+        let (limits, is_total, writes) = match *spec {
+            Expectation::LongestOutage { limits, writes } => (limits, false, writes),
+            Expectation::TimeDown { limits, writes } => (limits, true, writes),
+            _ => return None,
+        };
+        let counts_writes = limits.counts_writes(writes);
+        Some(OutageLimit { bounds: limits.0, is_total, counts_writes, names_writes: writes == Some(true) })
     }
 
     /// What it limits, in words.
     pub(super) const fn subject(self) -> &'static str {
-        match (self.is_total, self.counts_writes) {
+        match (self.is_total, self.names_writes) {
             (false, false) => "the longest outage",
             (false, true) => "the longest time without writes",
             (true, false) => "the total time down",
@@ -52,10 +52,11 @@ impl OutageLimit {
     pub(super) fn judge(self, checked_ns: Option<u64>, end: &RunEnd<'_>) -> (u64, Answer) {
         let downtimes = self.downtimes(end);
         let until_ns = checked_ns.unwrap_or(end.now_ns);
-        let lengths = downtimes.iter().map(|it| it.until_ns.min(until_ns).saturating_sub(it.from_ns));
-        let time_ns = if self.is_total { lengths.sum() } else { lengths.max().unwrap_or(0) };
+        let time_ns = self.time_ns(downtimes, until_ns);
         let is_open = checked_ns.is_none() && downtimes.last().is_some_and(|it: &Downtime| !it.has_ended);
         let seen = if is_open { format!("{} so far", rounded(time_ns)) } else { rounded(time_ns) };
+        let is_only_of_writes = time_ns > self.time_ns(&end.impact.downtimes, until_ns) && !self.names_writes;
+        let seen = if is_only_of_writes { format!("{seen}, counting the time without writes") } else { seen };
         let is_too_long = self.bounds.at_most.is_some_and(|most| time_ns > most.as_nanos());
         let is_too_short = self.bounds.at_least.is_some_and(|least| time_ns < least.as_nanos());
         let answer = if is_too_long || (is_too_short && !is_open) {
@@ -80,6 +81,11 @@ impl OutageLimit {
             }
         }
         None
+    }
+
+    fn time_ns(self, downtimes: &[Downtime], until_ns: u64) -> u64 {
+        let lengths = downtimes.iter().map(|it| it.until_ns.min(until_ns).saturating_sub(it.from_ns));
+        if self.is_total { lengths.sum() } else { lengths.max().unwrap_or(0) }
     }
 
     fn downtimes<'a>(self, end: &RunEnd<'a>) -> &'a [Downtime] {

@@ -98,15 +98,15 @@ variants! {
         LongestOutage {
             /// The maximum, or an object with limits.
             limits: OutageLimits = required("longest-outage", r#""20s""#),
-            /// Whether the time in which a slot accepts no writes counts too.
-            writes: bool = with_default("writes", "false", "true"),
+            /// Whether the time in which a slot accepts no writes counts too. By default it does if there is a maximum.
+            writes: Option<bool> = optional("writes", "false"),
         },
-        /// The total time in which some slot is down, as in the report's row `down`.
+        /// The total time in which some slot is down.
         TimeDown {
             /// The maximum, or an object with limits.
             limits: OutageLimits = required("time-down", r#""30s""#),
-            /// Whether the time in which a slot accepts no writes counts too.
-            writes: bool = with_default("writes", "false", "true"),
+            /// Whether the time in which a slot accepts no writes counts too. By default it does if there is a maximum.
+            writes: Option<bool> = optional("writes", "false"),
         },
         /// All running nodes must see this node as the owner of these slots.
         Owner {

@@ -22,6 +22,14 @@ object! {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct OutageLimits(pub SpanBounds);
 
+impl OutageLimits {
+    /// Whether the time in which a slot only refuses writes counts, given the key `writes`. The default is the stricter
+    /// reading: such a time can exceed a maximum, but does not make up a minimum.
+    pub fn counts_writes(self, writes: Option<bool>) -> bool {
+        writes.unwrap_or(self.0.at_most.is_some())
+    }
+}
+
 impl KeyValue for OutageLimits {
     const KIND: ValueKind = ValueKind::Or(&Span::KIND, &SpanBounds::KIND);
 

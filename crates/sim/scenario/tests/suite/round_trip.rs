@@ -121,8 +121,8 @@ fn expectation() -> impl Strategy<Value = Expectation> {
             let limits =
                 rcsim_scenario::OutageLimits(rcsim_scenario::SpanBounds { at_least, at_most: Some(length) });
             match form {
-                0 | 1 => Expectation::LongestOutage { limits, writes: form == 0 },
-                _ => Expectation::TimeDown { limits, writes: form == 3 },
+                0 | 1 => Expectation::LongestOutage { limits, writes: (form == 0).then_some(false) },
+                _ => Expectation::TimeDown { limits, writes: (form == 3).then_some(true) },
             }
         }),
         (slots, target()).prop_map(|(slots, is)| Expectation::Owner { slots, is }),
