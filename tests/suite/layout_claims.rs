@@ -66,15 +66,16 @@ fn min_replicas_bounds_the_loss_on_an_isolated_master() -> Result<(), PropertyEr
 #[test]
 #[ignore = "slow"]
 fn waitaof_protects_a_write_only_on_the_disks_that_it_has_counted() -> Result<(), PropertyError> {
-    let fsynced = |replicas| {
+    let fsynced = |cluster: Builder, replicas| {
         let client =
             ClientSpec { wait_aof: Some(WaitAof { replicas, timeout: Span::from_secs(2) }), ..writer() };
         let faults = timelines(&[Family::Isolate, Family::PowerOff], 1..=1);
-        let cases = cases_of(cluster(Version::Valkey91).client(client), faults);
+        let cases = cases_of(cluster.client(client), faults);
         Property::new(cases).cases(24).keeps_fsynced_writes(1 + replicas)
     };
-    fsynced(1).needs(Covered::Failover).run()?;
-    fsynced(0).must_fail().map(drop)
+    fsynced(cluster(Version::Redis8), 1).needs(Covered::Failover).run()?;
+    fsynced(cluster(Version::Valkey91).setting("appendfsync", "always"), 1).run()?;
+    fsynced(cluster(Version::Redis8), 0).must_fail().map(drop)
 }
 
 #[test]

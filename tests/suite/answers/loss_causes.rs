@@ -112,7 +112,7 @@ impl<'a> LostWrite<'a> {
                 &|it| *it == Event::DataDamaged { why: DamageCause::Snapshot },
                 "no holder refused its snapshot",
             ),
-            LossCause::AofPolicy => {
+            LossCause::AofPolicy | LossCause::UnkeptFsync => {
                 require(self.may_have_aof(), "no node has an append-only file")?;
                 self.happened_to_holder(&is_end, "no holder went down")
             }

@@ -13,7 +13,7 @@
 //! otherwise.
 //!
 //! The data is compared when writes can get lost: when a node is promoted, when a master is demoted, when a process
-//! starts, when a command assigns a slot or deletes keys (only the keys of that slot), when two masters with the same
+//! starts, when a command opens or assigns a slot or deletes keys (only the keys of that slot), when two masters with the same
 //! epoch have settled which of them keeps a slot, and at the end. A later comparison would find newer writes, which
 //! prove nothing. An operation with WAIT may end after the node that acknowledged it was replaced, and is compared only
 //! then. If a lost write appears again, it is no longer lost. While a slot is migrating, the key may be
@@ -47,7 +47,7 @@ use std::sync::Arc;
 use indexmap::IndexMap;
 use rcsim_observe::reason::BindCause;
 use rcsim_observe::{
-    Event, EventKind, Fact, FindingKind, Loss, NodeView, Observable, Operation, OperationKind,
+    Event, EventKind, Fact, FindingKind, Loss, LossCause, NodeView, Observable, Operation, OperationKind,
     OperationOutcome, Place, Process, Record, Unreachable, WorldView,
 };
 use rcsim_protocol::key_hash::KeyHash;
@@ -82,8 +82,9 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         that key or left it behind. (b) A plain CLUSTER FAILOVER loses no write if both nodes keep running, \
         unless the master has already given up the failover. (c) A slot migration loses no write unless there \
         is a crash, a failover or a failed MIGRATE; with MIGRATESLOTS it loses none, whatever happens to the \
-        two nodes, if the source learns in time that the migration has ended.",
-    rules: &["LW-1", "LW-2", "LW-3", "LW-4", "LW-5", "LW-8", "LW-9", "MF-8", "MG-5", "DV-58"],
+        two nodes, if the source learns in time that the migration has ended. (d) A restart loses no write whose \
+        fsync WAITAOF has confirmed, unless the disk has lied, failed or been emptied.",
+    rules: &["DV-28", "LW-1", "LW-2", "LW-3", "LW-4", "LW-5", "LW-8", "LW-9", "MF-8", "MG-5", "DV-58"],
     cost: Cost::PerChange,
     needs: WriteLedger::NEEDS,
     events: &[],
@@ -110,6 +111,8 @@ const MANUAL: &str = "\
   already given up the failover ([W-X-14](known-weaknesses.md#W-X-14)).
 * (c) A slot migration loses no write unless there is a crash, a failover or a failed MIGRATE. With MIGRATESLOTS it
   loses none even then, if the source learns in time that the migration has ended.
+* (d) A master's restart loses no write whose fsync it has confirmed to WAITAOF, unless its disk has lied, failed an
+  fsync or been emptied ([W-X-76](known-weaknesses.md#W-X-76), [W-X-77](known-weaknesses.md#W-X-77)).
 
 rcsim follows a missing write to the event that removed its last authoritative copy. Each allowed cause is an exemption
 of the same name, and only `late-write` and `expired-early` need no such event.";
@@ -210,7 +213,10 @@ impl WriteLedger {
         }
         for record in records {
             match record.event {
-                Event::KeysChanged { slot: Some(slot), .. } => slots.push((slot, slot)),
+                // Once a key has moved, a late write that had overwritten it can no longer be told from a loss on the way.
+                Event::KeysChanged { slot: Some(slot), .. } | Event::SlotOpened { slot, .. } => {
+                    slots.push((slot, slot))
+                }
                 Event::SlotsMoved { cause: BindCause::Command, slots: ref given, .. } => {
                     slots.extend(given.0.runs())
                 }
@@ -242,6 +248,9 @@ impl WriteLedger {
                         && ValueChange::of(kind, outcome).is_some()
                     {
                         self.history.hosts[by].disk.note_write(by, invoked_ns, told_ns, world);
+                        if operation.is_fsynced_by_master {
+                            self.history.hosts[by].disk.note_confirmed_fsync(by, invoked_ns, world);
+                        }
                         self.has_client_writes = true;
                         self.confirmations.count_write();
                         self.confirmations.note_acknowledged(replicas);
@@ -455,7 +464,12 @@ fn explain(
         is_readable.then(|| contents_at(place, key, world).is_some_and(|copy| copy.has(&ack.change)))
     };
     let write = Missing { trail: ack.trail, key: Some(key.as_bytes()), slot, home, symptom, ends_ns, is_at };
-    explained(write, history, world)
+    let (fate, remedies) = explained(write, history, world);
+    let was_promised = ack.fsyncs > 0 && fate.is_fsync_confirmed && !fate.is_disk_useless;
+    if fate.cause == LossCause::AofPolicy && was_promised {
+        return (Fate { cause: LossCause::UnkeptFsync, ..fate }, remedies);
+    }
+    (fate, remedies)
 }
 
 fn explained(write: Missing<'_>, history: &History, world: &dyn WorldView) -> (Fate, Vec<&'static str>) {

@@ -10,6 +10,7 @@ pub(crate) mod failover;
 pub(crate) mod manual_failover;
 pub(crate) mod membership;
 pub(crate) mod orphan_slots;
+pub(crate) mod peer_records;
 pub(crate) mod roles;
 pub(crate) mod state_ok;
 pub(crate) mod unfail;
@@ -31,4 +32,5 @@ register! {
     orphan_slots => WhenSettled<orphan_slots::OrphanSlots>,
     client_routing => WhenSettled<client_routing::ClientRouting>,
     catch_up => catch_up::CatchUp,
+    peer_records => WhenSettled<peer_records::PeerRecords>,
 }

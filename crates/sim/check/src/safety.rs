@@ -2,6 +2,7 @@
 
 pub(crate) mod closure;
 pub(crate) mod coherence;
+pub(crate) mod conserved_keys;
 pub(crate) mod cycles;
 pub(crate) mod deletes;
 pub(crate) mod double_service;
@@ -11,6 +12,8 @@ pub(crate) mod elected_epoch;
 pub(crate) mod election_order;
 pub(crate) mod epochs;
 pub(crate) mod equal_data;
+pub(crate) mod equal_files;
+pub(crate) mod founded_cost;
 pub(crate) mod founded_denial;
 pub(crate) mod founded_down;
 pub(crate) mod founded_fail;
@@ -79,4 +82,7 @@ register! {
     lasting_fail => lasting_fail::LastingFail,
     founded_move => founded_move::FoundedMove,
     founded_misconf => founded_misconf::FoundedMisconf,
+    equal_files => equal_files::EqualFiles,
+    founded_cost => founded_cost::FoundedCost,
+    conserved_keys => conserved_keys::ConservedKeys,
 }

@@ -6,13 +6,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 // A test imports this module as a whole, and so gets the vocabulary of events.
 pub(crate) use rcsim_observe::reason::*;
+pub(crate) use rcsim_observe::{
+    AofComparison, CrashReport, DataDigest, DataPoint, Event, EventKind, Operation, OperationKind,
+    OperationOutcome, Part, Place, Process, StoredValue, WorldView,
+};
 use rcsim_observe::{
     BlindSpot, Fact, KeyState, KeyWrite, MovedSlots, NodeView, Observable, PeerView, RecordedWrite,
     StoredData,
-};
-pub(crate) use rcsim_observe::{
-    CrashReport, DataDigest, DataPoint, Event, EventKind, Operation, OperationKind, OperationOutcome, Part,
-    Place, Process, StoredValue, WorldView,
 };
 pub(crate) use rcsim_protocol::settings::{AppendFsync, DisklessLoad};
 pub(crate) use rcsim_protocol::{
@@ -266,6 +266,8 @@ pub(crate) struct FakePlace {
     pub(crate) config_unsynced: bool,
     /// Whether a power loss interrupts an fsync.
     pub(crate) is_syncing: bool,
+    pub(crate) aof: Option<AofComparison>,
+    pub(crate) child_killed_ns: Option<u64>,
 }
 
 pub(crate) struct FakeWorld {
@@ -307,6 +309,8 @@ impl FakeWorld {
             clock_error_ns: 0,
             config_unsynced: true,
             is_syncing: true,
+            aof: None,
+            child_killed_ns: None,
         });
         FakeWorld {
             now_ns: 0,
@@ -443,6 +447,12 @@ impl WorldView for FakeWorld {
     }
     fn crash_report(&self, place: Place) -> Option<&CrashReport> {
         self.places[place.index()].crash_report.as_ref()
+    }
+    fn compare_with_aof(&self, place: Place) -> Option<AofComparison> {
+        self.places[place.index()].aof.clone()
+    }
+    fn child_killed_ns(&self, place: Place) -> Option<u64> {
+        self.places[place.index()].child_killed_ns
     }
     fn stored_nodes_conf(&self, place: Place) -> Option<&[u8]> {
         self.places[place.index()].nodes_conf.as_deref().map(str::as_bytes)
@@ -595,6 +605,7 @@ pub(crate) fn operation(times: (u64, u64), kind: OperationKind, outcome: Operati
         answered_by: None,
         replicas: None,
         fsyncs: 0,
+        is_fsynced_by_master: false,
         unanswered: false,
     }
 }

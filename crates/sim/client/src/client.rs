@@ -115,6 +115,7 @@ impl Client {
                 answered_by: None,
                 replicas: None,
                 fsyncs: 0,
+                is_fsynced_by_master: false,
                 unanswered: true,
             })
         })
@@ -256,6 +257,7 @@ impl Client {
             Reply::Array(counts) if attempt.plan.is_wait(index) => {
                 if let [Reply::Integer(local), Reply::Integer(replicas)] = counts[..] {
                     attempt.fsyncs = u16::try_from(local + replicas).unwrap_or(0);
+                    attempt.is_fsynced_by_master = local > 0;
                 }
             }
             Reply::Error(text) if !attempt.plan.is_wait(index) && !text.starts_with(GROUP_EXISTS) => {
@@ -461,6 +463,7 @@ impl Client {
             answered_by: None,
             replicas: attempt.replicas,
             fsyncs: attempt.fsyncs,
+            is_fsynced_by_master: attempt.is_fsynced_by_master,
             unanswered: attempt.may_have_effect,
         };
         turn.effects.push(ClientEffect::Done { operation, answered_by: attempt.answered_by, failure });

@@ -1,6 +1,6 @@
 //! The read-only view of a node.
 
-use rcsim_observe::{CandidacyView, DataDigest, DataPoint, NodeView, PeerView, StoredValue};
+use rcsim_observe::{AofComparison, CandidacyView, DataDigest, DataPoint, NodeView, PeerView, StoredValue};
 use rcsim_protocol::{
     AddressIx, Epoch, NodeFlags, NodeId, NodeIx, Offset, Registry, RuleSet, Series, Settings, Slot, SlotSet,
     Version,
@@ -9,6 +9,7 @@ use ref_cast::RefCast;
 
 use crate::cluster::nodes_conf::{FormedFile, FormedLines};
 use crate::data::keyspace::{DatabaseId, Value};
+use crate::data::persistence::Files;
 use crate::node::Node;
 
 /// A node's state for checkers, reports and tests: the [`NodeView`], and the values of keys.
@@ -26,7 +27,29 @@ impl Node {
     }
 }
 
+impl Observed {
+    /// See [`WorldView::compare_with_aof`](rcsim_observe::WorldView::compare_with_aof).
+    pub fn compare_with_aof(&self, read_files: &dyn Fn() -> Files) -> Option<AofComparison> {
+        self.0.data.is_aof_at_rest().then(|| self.0.data.compare_with_aof(&read_files()))
+    }
+}
+
 impl NodeView for Observed {
+    fn announcements_of(&self, node: NodeIx) -> Vec<(&'static str, String)> {
+        let cluster = &self.0.cluster;
+        let names = cluster.names_of(node);
+        vec![
+            ("hostname", cluster.hostname_of(node).unwrap_or_default().to_owned()),
+            ("node name", names.node_name),
+            ("IPv4 address for clients", names.client_ipv4),
+            ("IPv6 address for clients", names.client_ipv6),
+            ("port for clients", names.client_port.to_string()),
+            ("TLS port for clients", names.client_tls_port.to_string()),
+            ("availability zone", names.zone),
+            ("replica priority", names.priority.to_string()),
+        ]
+    }
+
     fn me(&self) -> NodeIx {
         self.0.cluster.me()
     }

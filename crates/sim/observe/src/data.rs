@@ -27,6 +27,15 @@ pub struct DataPoint {
     pub data: DataDigest,
 }
 
+/// The result of comparing a node's memory with its AOF.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum AofComparison {
+    /// A new process could not load the files.
+    Unreadable,
+    /// The keys that differ, in order, each with whether the memory has it and whether the AOF has it.
+    Different(Vec<(Vec<u8>, [bool; 2])>),
+}
+
 /// The data on a disk, by key.
 pub type StoredData = BTreeMap<Vec<u8>, StoredValue>;
 

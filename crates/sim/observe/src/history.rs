@@ -161,6 +161,8 @@ pub struct Operation {
     pub replicas: Option<u32>,
     /// How many nodes had fsynced the write when WAITAOF returned, the master included; 0 without such a reply.
     pub fsyncs: u16,
+    /// Whether the master was one of them.
+    pub is_fsynced_by_master: bool,
     /// A write that was sent at least once without getting a reply, so it may take effect later, even after the
     /// outcome.
     pub unanswered: bool,
@@ -290,6 +292,7 @@ mod tests {
             answered_by: None,
             replicas: None,
             fsyncs: 0,
+            is_fsynced_by_master: false,
             unanswered: false,
         };
         let mut seen = Vec::new();
@@ -319,6 +322,7 @@ mod tests {
             answered_by: None,
             replicas: None,
             fsyncs: 0,
+            is_fsynced_by_master: false,
             unanswered: true,
         };
         let strays = |operation: &Operation| {

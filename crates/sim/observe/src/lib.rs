@@ -86,7 +86,9 @@ pub use binaries::{BinaryReport, Crash, CrashReport, NodeFiles, Unjudged, UsedBi
 pub use blind_spot::{BlindSpot, Fact, Observable};
 pub use client_failure::{ClientFailure, ClientFailureKind};
 pub use consistency::{Consistency, Content, Example, Measure, Object, Unchecked, Witness};
-pub use data::{DataDigest, DataPoint, StoredData, StoredEntryId, StoredGroup, StoredStream, StoredValue};
+pub use data::{
+    AofComparison, DataDigest, DataPoint, StoredData, StoredEntryId, StoredGroup, StoredStream, StoredValue,
+};
 pub use ending::{Ending, NoService, Outage, Unreachable};
 pub use event::{Event, EventKind, MovedSlots, event_names};
 pub use fault_ledger::{Direction, FaultExecution, FaultLedger, PartOf, StepKind};

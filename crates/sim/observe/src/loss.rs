@@ -79,6 +79,9 @@ causes! {
     /// It was not in the append-only file when the process ended (LW-3).
     AofPolicy = "aof-policy",
         "the process ended before the write was safely in its append-only file";
+    /// WAITAOF had confirmed it, and the disk was honest, so it must not be lost (DV-28).
+    UnkeptFsync = "unkept-fsync",
+        "the write is missing from the append-only file, although WAITAOF had confirmed its fsync";
     /// Its slot went to another node without it, or an unfinished migration left it at the target (LW-5, LW-7).
     Migration = "migration",
         "the key and its slot were separated: a failover or a fault dropped the state of a migration, or a \

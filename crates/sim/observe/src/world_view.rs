@@ -12,7 +12,7 @@ use rcsim_protocol::{
 
 use crate::binaries::CrashReport;
 use crate::blind_spot::BlindSpot;
-use crate::data::{DataDigest, DataPoint, StoredData, StoredValue};
+use crate::data::{AofComparison, DataDigest, DataPoint, StoredData, StoredValue};
 use crate::event::EventKind;
 use crate::history::Operation;
 use crate::key_write::KeyState;
@@ -99,6 +99,10 @@ pub trait WorldView {
     }
     /// How often the disk there was emptied.
     fn disk_emptied(&self, place: Place) -> u32;
+    /// When a fault last killed the forked child of a process there, in ns.
+    fn child_killed_ns(&self, _place: Place) -> Option<u64> {
+        None
+    }
     /// How often a backup has replaced the snapshot there.
     fn backups_restored(&self, _place: Place) -> u32 {
         0
@@ -182,6 +186,11 @@ pub trait WorldView {
     }
     /// The data that a new process would load from this disk; empty if that is impossible. This reads all files.
     fn stored_data(&self, place: Place) -> StoredData;
+    /// Compares the memory of the simulated node there with its AOF. This reads all files. `None` without an AOF, while
+    /// a write, a rewrite or a sync keeps the two apart, and for a server binary.
+    fn compare_with_aof(&self, _place: Place) -> Option<AofComparison> {
+        None
+    }
     /// Whether [`WorldView::stored_data`] is known. A server binary may write files that rcsim cannot read.
     fn can_read_stored_data(&self, _place: Place) -> bool {
         true
@@ -335,6 +344,11 @@ pub trait NodeView {
     fn table(&self) -> Vec<NodeIx>;
     /// What it knows about a node.
     fn peer(&self, node: NodeIx) -> Option<PeerView>;
+    /// The names that it has for a node in its table, or announces for itself, each after what it is. Empty for a
+    /// server binary.
+    fn announcements_of(&self, _node: NodeIx) -> Vec<(&'static str, String)> {
+        Vec::new()
+    }
     /// The flags of each node in its table that has slots. This and the next two methods are much faster than
     /// [`NodeView::peer`] for each node.
     fn slot_owner_flags(&self) -> Vec<NodeFlags> {

@@ -211,6 +211,7 @@ fn operation(at_ms: u64, told: i64, place: u32) -> Operation {
         answered_by: Some(Place(place)),
         replicas: None,
         fsyncs: 0,
+        is_fsynced_by_master: false,
         unanswered: false,
     }
 }

@@ -254,6 +254,7 @@ mod tests {
             answered_by: None,
             replicas: None,
             fsyncs: 0,
+            is_fsynced_by_master: false,
             unanswered: false,
         }
     }

@@ -93,7 +93,9 @@ impl Facts {
 impl NodeSetup {
     fn of(place: Place, node: &dyn NodeView, bus_port: u16, world: &dyn WorldView) -> NodeSetup {
         let settings = node.settings();
-        let announces = !settings.cluster_announce_ip.is_empty() || settings.cluster_announce_bus_port != 0;
+        // Without an announced IP, peers use that of the connection, even if the node does not know its own (HS-10).
+        let announces_other_port = ![0, bus_port].contains(&settings.cluster_announce_bus_port);
+        let announces = !settings.cluster_announce_ip.is_empty() || announces_other_port;
         let announces_wrong_address =
             announces && node.peer(node.me()).is_some_and(|myself| !world.has_address(place, myself.address));
         // The node's own address is no guide here, because only some versions update it after CONFIG SET port.

@@ -36,6 +36,15 @@ pub(super) struct Disk {
     first_write_ns: Option<u64>,
     /// See [`Remains::unsynced_ns`].
     inherited_ns: Option<(u64, u64)>,
+    confirmed: ConfirmedFsyncs,
+}
+
+/// How far WAITAOF has confirmed the fsyncs of one process. Each time is when the last such write was sent, in ns.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct ConfirmedFsyncs {
+    pub(super) until_ns: Option<u64>,
+    /// Only the confirmations that came while the process had no child.
+    pub(super) without_child_until_ns: Option<u64>,
 }
 
 /// What a process has left on its disk.
@@ -65,6 +74,7 @@ pub(super) struct Remains {
     pub(super) faulty_until_ns: u64,
     /// How often the disk had been emptied.
     pub(super) emptied: u32,
+    pub(super) confirmed: ConfirmedFsyncs,
 }
 
 impl Remains {
@@ -133,6 +143,15 @@ impl Disk {
             self.note_stall(place, world);
             self.last_write_ns = invoked_ns;
             self.first_write_ns.get_or_insert(told_ns);
+        }
+    }
+
+    /// Notes that WAITAOF has confirmed this process's fsync of a write.
+    pub(super) fn note_confirmed_fsync(&mut self, place: Place, invoked_ns: u64, world: &dyn WorldView) {
+        let ConfirmedFsyncs { until_ns, without_child_until_ns } = &mut self.confirmed;
+        *until_ns = (*until_ns).max(Some(invoked_ns));
+        if world.node(place).is_some_and(|node| !node.has_saving_child()) {
+            *without_child_until_ns = (*without_child_until_ns).max(Some(invoked_ns));
         }
     }
 
@@ -223,6 +242,7 @@ impl Disk {
             may_lack_snapshot: self.sync_file.may_be_deleted(),
             faulty_until_ns: failed_until_ns.max(world.disk_lied_until_ns(place)),
             emptied: world.disk_emptied(place),
+            confirmed: self.confirmed,
         }
     }
 

@@ -210,6 +210,11 @@ impl<'a> Copies<'a> {
     fn leave_to_disk(&mut self, place: Place, remains: Remains, kept_until_ns: u64, mut fate: Fate) {
         fate.is_disk_useless |=
             remains.lacks_log_base || remains.faulty_until_ns > self.write.trail.invoked_ns;
+        if self.write.trail.by == Some(place) {
+            let invoked_ns = Some(self.write.trail.invoked_ns);
+            fate.is_fsync_confirmed = invoked_ns <= remains.confirmed.until_ns;
+            fate.is_confirmed_beside_child = invoked_ns > remains.confirmed.without_child_until_ns;
+        }
         let Some(copy) = self.copies.get_mut(&place).filter(|copy| copy.must_have) else { return };
         copy.must_have = remains.must_have(
             place,

@@ -24,7 +24,7 @@ pub(super) struct AcknowledgedWrite {
     pub(super) change: ValueChange,
     pub(super) trail: Trail,
     replicas: Option<u32>,
-    fsyncs: u16,
+    pub(super) fsyncs: u16,
     /// Where, when and why it was found missing.
     gone: Option<Box<LossRecord>>,
 }

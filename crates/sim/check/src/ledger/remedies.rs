@@ -94,7 +94,7 @@ pub(super) fn remedies(cause: LossCause, loss: Circumstances, settings: &Setting
         }
         LossCause::AbandonedMove => &[Some("redis-cli --cluster fix instead of SETSLOT STABLE")],
         LossCause::AofPolicy if loss.is_disk_useless => &[],
-        LossCause::AofPolicy => &[
+        LossCause::AofPolicy | LossCause::UnkeptFsync => &[
             (settings.appendfsync != AppendFsync::Always).then_some("appendfsync"),
             settings.no_appendfsync_on_rewrite.then_some("no-appendfsync-on-rewrite"),
         ],

@@ -51,6 +51,7 @@ fn describe(loss: &Loss, count: u64) -> String {
     let part = match loss.cause {
         LossCause::ManualFailover => "S10b",
         LossCause::CleanMigration => "S10c",
+        LossCause::UnkeptFsync => "S10d",
         _ => "S10a",
     };
     let why = loss.cause.sentence();

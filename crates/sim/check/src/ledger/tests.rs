@@ -66,6 +66,14 @@ impl LedgerBench {
         self.set_at(at_ns, 0, value);
     }
 
+    /// A write whose WAITAOF has returned one node: the first master, or else its replica.
+    pub(crate) fn set_fsynced(&mut self, at_ns: u64, value: u64, is_fsynced_by_master: bool) {
+        let plain = operation((at_ns, at_ns), OperationKind::Set(value), OperationOutcome::Written);
+        let answered_by = Some(Place(0));
+        self.world.places[0].node.offset.0 += 1;
+        self.answer(Operation { key: KEY.into(), answered_by, fsyncs: 1, is_fsynced_by_master, ..plain });
+    }
+
     pub(crate) fn set_at(&mut self, at_ns: u64, by: u32, value: u64) {
         self.acknowledge(at_ns, by, OperationKind::Set(value), OperationOutcome::Written);
     }

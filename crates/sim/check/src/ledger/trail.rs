@@ -48,6 +48,10 @@ pub(crate) struct Fate {
     pub(crate) garbled_ns: Option<u64>,
     /// Whether no fsync would have saved the write: the disk was emptied or faulty, or its AOF could not be loaded.
     pub(crate) is_disk_useless: bool,
+    /// Whether the process that executed the write has confirmed the fsync of that write or a later one, before it ended.
+    pub(crate) is_fsync_confirmed: bool,
+    /// Whether it has done that only while it had a child.
+    pub(crate) is_confirmed_beside_child: bool,
 }
 
 impl Trail {
@@ -105,6 +109,8 @@ impl Fate {
         left_unsynced_ns: None,
         garbled_ns: None,
         is_disk_useless: false,
+        is_fsync_confirmed: false,
+        is_confirmed_beside_child: false,
     };
 
     pub(super) fn by(cause: LossCause, event: &Arc<Record>) -> Fate {

@@ -26,7 +26,8 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     kind: FindingKind::Liveness,
     sentence: "A manual failover succeeds or is aborted within its timeout (5 s by default) + 2 cron \
         periods, and paused clients continue by then. The time starts again only if the same replica asks again, \
-        or the process was paused, stalled or loading its data.",
+        or the process was paused, stalled or loading its data. Without faults, the replica reaches the \
+        offset of its paused master.",
     rules: &["MF-2", "MF-3", "MF-11", "MF-12", "MF-13", "CR-9"],
     cost: Cost::PerEvent,
     needs: &[
@@ -71,8 +72,14 @@ two cron periods**. That timeout is 5 s, unless `cluster-manual-failover-timeout
 when the same replica repeats its request, and after the process was paused, stalled or loading data. Another replica's
 request does not restart it ([W-MF-05](known-weaknesses.md#W-MF-05)).
 
+If nothing disturbs the two nodes, a replica with a working link does not give up before it has reached the offset of its
+paused master. rcsim does not judge that while the replica still receives data.
+
 If the master has executed a CLIENT PAUSE meanwhile, rcsim recognises the failover's own pause by
 its length of two timeouts, and does not judge a longer one.";
+
+/// A replica that has heard nothing from its master for this long has received all that was sent, in ns.
+const DRAINED_NS: i64 = 3_000_000_000;
 
 /// A manual failover that has not ended on one of its two nodes. Times are in ns.
 #[derive(Clone, Copy)]
@@ -85,6 +92,8 @@ struct Pending {
     /// On the master, the replica that asked.
     replica: Option<NodeIx>,
     is_stopped: bool,
+    /// Whether no earlier fault could still hold up messages when it was asked for.
+    was_calm: bool,
 }
 
 /// A master that accepted writes for a slot when its replica was told to take over. Times are in ns.
@@ -117,17 +126,19 @@ impl Invariant for ManualFailoverEnds {
             Event::ManualFailoverRequested { kind: ManualFailoverKind::Takeover } => (),
             Event::ManualFailoverRequested { .. } => {
                 self.note_writable_master(place, scene);
-                self.begin(place, None, now_ns);
+                self.begin(place, None, scene);
             }
             Event::ManualFailoverPaused { replica } => {
                 let timeout_ms =
                     scene.world.node(place).map_or(0, |it| it.settings().cluster_manual_failover_timeout);
                 let end_ns = now_ns.saturating_add(timeout_ms.unsigned_abs().saturating_mul(2_000_000));
                 self.writable.entry(place).and_modify(|it| (it.pause_end_ns, it.due_ns) = (end_ns, None));
-                self.begin(place, Some(replica), now_ns);
+                self.begin(place, Some(replica), scene);
             }
             Event::ManualFailoverTimedOut => {
-                self.pending.remove(&place);
+                if let Some(pending) = self.pending.remove(&place) {
+                    pending.judge_catch_up(place, scene, findings);
+                }
                 self.judge_release(place, scene, findings);
             }
             // A new request ends the previous one (MF-14).
@@ -171,12 +182,16 @@ impl Invariant for ManualFailoverEnds {
 }
 
 impl ManualFailoverEnds {
-    fn begin(&mut self, place: Place, replica: Option<NodeIx>, now_ns: u64) {
+    fn begin(&mut self, place: Place, replica: Option<NodeIx>, scene: Scene<'_>) {
+        let now_ns = scene.now_ns;
+        // The command itself counts as a fault.
+        let was_calm =
+            scene.facts.disturbances.troubled_since_ns(now_ns) + scene.facts.timing.cron_ns >= now_ns;
         let rival = self.pending.get(&place).filter(|it| it.replica.is_some() && it.replica != replica);
         let since_ns = rival.map_or(now_ns, |it| it.since_ns);
         self.pending.insert(
             place,
-            Pending { asked_ns: now_ns, since_ns, rewritten_ns: 0, replica, is_stopped: false },
+            Pending { asked_ns: now_ns, since_ns, rewritten_ns: 0, replica, is_stopped: false, was_calm },
         );
     }
 
@@ -218,6 +233,38 @@ impl Pending {
     fn due_ns(self, timing: TimeLimits) -> Option<u64> {
         let end_ns = self.rewritten_ns.max(self.since_ns + timing.manual_failover_ns);
         (!self.is_stopped).then_some(end_ns + 2 * timing.cron_ns + timing.round_trip_ns)
+    }
+
+    /// Reports a replica that has given up without reaching the offset of its paused master, although nothing was in the way.
+    fn judge_catch_up(self, place: Place, scene: Scene<'_>, findings: &mut dyn Findings) {
+        let Some(replica) = scene.running(place).filter(|node| node.replication_up()) else { return };
+        let Some((home, _)) = master_of(replica).and_then(|master| scene.find_running(master)) else {
+            return;
+        };
+        let has_had = |kind| scene.records_since(place, self.asked_ns).any(|it| it.event.kind() == kind);
+        let is_stuck = has_had(EventKind::ManualFailoverOffset)
+            && !has_had(EventKind::ManualFailoverCaughtUp)
+            && !has_had(EventKind::ReplicationUp);
+        // A replica that still receives something may only lag.
+        let heard_ns = replica.master_heard_ms().map(|ms| scene.world.virtual_ns(place, ms));
+        let is_drained = heard_ns.is_some_and(|ns| ns + DRAINED_NS < scene.now_ns.cast_signed());
+        let disturbances = &scene.facts.disturbances;
+        let is_undisturbed = self.was_calm
+            && disturbances.is_quiet()
+            && disturbances.disturbed_ns() <= self.asked_ns + scene.facts.timing.cron_ns
+            && [place, home].iter().all(|it| scene.has_run_freely(*it, 0))
+            && [place, home].iter().all(|it| scene.without_cron_until_ns(*it) < self.asked_ns);
+        if is_stuck && is_drained && is_undisturbed {
+            let text = format!(
+                "{} gave up a manual failover in a healthy cluster: it never reached the offset of its paused master {}.",
+                scene.place_name(place),
+                scene.place_name(home)
+            );
+            findings.report(
+                scene,
+                Violation::new(&DESCRIPTION, vec![place, home], text).in_case("not-caught-up"),
+            );
+        }
     }
 
     fn violation(self, place: Place, scene: Scene<'_>) -> Violation {
@@ -275,6 +322,23 @@ mod tests {
         bench.event(3, Event::ManualFailoverTimedOut);
         bench.event(0, Event::ManualFailoverEnded);
         assert_eq!(bench.broken_after(60 * SECOND, "L7"), 0);
+    }
+
+    #[test]
+    fn mf_8_an_undisturbed_replica_that_has_received_everything_catches_up() {
+        for (heard_ms, has_fault, broken) in [(60_000, false, 1), (64_500, false, 0), (60_000, true, 0)] {
+            let mut bench = CheckBench::new(3, 3);
+            bench.advance(60 * SECOND);
+            bench.event(3, REQUESTED);
+            bench.event(3, Event::ManualFailoverOffset { offset: Offset(9) });
+            bench.advance(5 * SECOND);
+            if has_fault {
+                bench.world_event(Event::FaultStarted { fault: 0 });
+            }
+            bench.world.places[3].node.master_heard_ms = Some(heard_ms);
+            bench.event(3, Event::ManualFailoverTimedOut);
+            assert_eq!(bench.broken("L7"), broken, "{heard_ms} {has_fault}");
+        }
     }
 
     #[test]

@@ -52,7 +52,9 @@ impl Block {
                 it.ended_ns.wrapping_sub(it.told_ns),
                 to_cell(it.answered_by.map(|place| place.0)),
                 to_cell(it.replicas),
-                u64::from(it.fsyncs) << 1 | u64::from(it.unanswered),
+                u64::from(it.fsyncs) << 2
+                    | u64::from(it.is_fsynced_by_master) << 1
+                    | u64::from(it.unanswered),
             ]);
             let (kind, outcome) = share_column(packer.kind(&it.kind), packer.outcome(&it.outcome));
             kinds.push(kind);
@@ -87,7 +89,8 @@ impl Block {
             outcome: self.outcome(outcome),
             answered_by: from_cell(by).map(Place),
             replicas: from_cell(replicas),
-            fsyncs: (rest >> 1) as u16,
+            fsyncs: (rest >> 2) as u16,
+            is_fsynced_by_master: rest & 2 != 0,
             unanswered: rest & 1 != 0,
         }
     }
@@ -244,6 +247,7 @@ mod tests {
             answered_by: from_cell(n % 3).map(Place),
             replicas: from_cell(n % 4),
             fsyncs: (n % 3) as u16,
+            is_fsynced_by_master: n % 3 == 2,
             unanswered: n < 9,
             ..operation((n, 2 * n), source.kind([n % 26, 1, 1, 2]), source.outcome([n % 11, 2, 2, 1]))
         };

@@ -1,4 +1,6 @@
-//! Why an append-only file or a snapshot lacks a write, or cannot be loaded (S17).
+//! Why an append-only file or a snapshot lacks a write, or cannot be loaded (S17, S40).
+
+use std::ops::RangeInclusive;
 
 use rcsim_observe::reason::{DamageCause, PromotionCause};
 use rcsim_observe::{DiskTrouble, Event, EventKind, Place, Record};
@@ -58,6 +60,25 @@ pub(super) const DETECTORS: &[Detector] = &[
         &["S17"],
         "the process had deleted the keys of this slot without logging it; until the second rewrite after that",
         dropped_keys,
+    ),
+    weakness(
+        "X-12",
+        &["S40"],
+        "the process has deleted the keys of this slot without logging it; until the second rewrite after that",
+        |violation, scene| {
+            let started_ns = last_ns(scene, violation.places[0], EventKind::Started);
+            unlogged_deletion(violation, started_ns..=scene.now_ns, scene)
+        },
+    ),
+    weakness(
+        "AO-15",
+        &["S40"],
+        "the process has cut its append-only file when it loaded it; until the next rewrite",
+        |violation, scene| {
+            let place = violation.places[0];
+            let last = scene.last_of(place, &[EventKind::DataLoaded, EventKind::AofRewritten])?;
+            matches!(last.event, Event::DataLoaded { cut: 1.., .. }).then(|| Mark::of(last))
+        },
     ),
     weakness(
         "X-23",
@@ -164,14 +185,23 @@ fn swallowed(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
 
 /// A load replays the later writes on top of the deleted keys.
 fn dropped_keys(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
-    let place = violation.places[0];
     let missing = violation.detail::<Missing>()?;
+    unlogged_deletion(violation, missing.started_ns..=missing.told_ns, scene)
+}
+
+/// A deletion of the violation's slot in this period that is not in the AOF.
+fn unlogged_deletion(
+    violation: &Violation,
+    period_ns: RangeInclusive<u64>,
+    scene: Scene<'_>,
+) -> Option<Mark> {
+    let place = violation.places[0];
+    let (from_ns, until_ns) = period_ns.into_inner();
     // The first rewrite that ends after the deletion may have begun before it.
-    let mut rewrites = scene
-        .records_since(place, missing.started_ns)
-        .filter(|it| it.event.kind() == EventKind::AofRewritten);
-    let since_ns = rewrites.nth(1).map_or(missing.started_ns, |it| it.at_ns);
-    scene.records_since(place, since_ns).filter(|it| it.at_ns <= missing.told_ns).find_map(|record| {
+    let mut rewrites =
+        scene.records_since(place, from_ns).filter(|it| it.event.kind() == EventKind::AofRewritten);
+    let since_ns = rewrites.nth(1).map_or(from_ns, |it| it.at_ns);
+    scene.records_since(place, since_ns).filter(|it| it.at_ns <= until_ns).find_map(|record| {
         let slots = match record.event {
             Event::Promoted { cause: PromotionCause::Reset | PromotionCause::LeftMaster, .. } => {
                 SlotSet::range(Slot::FIRST, Slot::LAST)

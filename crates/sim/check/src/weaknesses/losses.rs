@@ -1,8 +1,8 @@
 //! Explains lost writes (S10): the causes that Redis allows, and the weaknesses that lose writes without such a cause.
 
-use rcsim_observe::reason::{BindCause, PromotionCause};
+use rcsim_observe::reason::{BindCause, PromotionCause, SlotMigrationStage};
 use rcsim_observe::{Event, LossCause, Place, Record};
-use rcsim_protocol::Slot;
+use rcsim_protocol::{Slot, key_slot};
 
 use super::detector::{Detector, Mark, Scene, Violation, exemption, weakness};
 use super::stale_flags::is_by_flag;
@@ -64,6 +64,12 @@ pub(super) const DETECTORS: &[Detector] = detectors!(
         "the write went missing in an atomic import during which the target had too few good replicas",
         refused_import,
     ),
+    exemption(
+        "evicted-import",
+        &["S42"],
+        "the target has evicted a key of that slot since it began to import the slot",
+        evicted_import,
+    ),
     weakness(
         "X-39",
         &["S10"],
@@ -76,6 +82,19 @@ pub(super) const DETECTORS: &[Detector] = detectors!(
         "a process died before it had to sync the write, and the host lost power after the next one had loaded it; \
          until a later write is due on the disk, the file is rewritten, or 30 s have passed",
         never_synced,
+    ),
+    weakness(
+        "X-77",
+        &["S10"],
+        "the master confirmed the write's fsync, and its host lost power before appendfsync everysec had to sync it",
+        power_loss_after_confirmation,
+    ),
+    weakness(
+        "X-76",
+        &["S10"],
+        "the master confirmed the write's fsync only while it had a child, and its host lost power; until it confirms an \
+         fsync without a child",
+        confirmed_during_rewrite,
     ),
     weakness(
         "SL-01",
@@ -126,6 +145,21 @@ fn retried_election(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     is_meant.then_some(Mark::of(request).for_slot(violation.slot?))
 }
 
+fn confirmed_during_rewrite(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    violation.detail::<LostWrite>().filter(|it| it.fate.is_confirmed_beside_child)?;
+    power_loss_after_confirmation(violation, scene)
+}
+
+/// A write that was overdue on the disk even without WAITAOF has another cause than `UnkeptFsync`.
+fn power_loss_after_confirmation(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    let LostWrite { loss, .. } =
+        violation.detail::<LostWrite>().filter(|it| it.fate.cause == LossCause::UnkeptFsync)?;
+    // A killed process leaves its writes in the page cache, so only a power loss shows the missing fsync.
+    let mut later = scene.records_since(loss.acknowledged_by?, loss.acknowledged_ns).rev();
+    let end = later.find(|it| matches!(it.event, Event::PoweredOff | Event::AofRewritten { .. }))?;
+    (end.event == Event::PoweredOff).then_some(Mark::of(end).for_slot(violation.slot?))
+}
+
 fn never_synced(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let fate = &violation.detail::<LostWrite>()?.fate;
     let place = fate.event.as_ref()?.place?;
@@ -162,6 +196,15 @@ fn refused_import(violation: &Violation, _: Scene<'_>) -> Option<Mark> {
             && violation.slot.is_some_and(|slot| slots.contains(slot))
     };
     Some(Mark::of(unreplicated_imports.iter().map(|it| &**it).rfind(is_its_start)?).for_slot(violation.slot?))
+}
+
+fn evicted_import(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    let slot = violation.slot?;
+    let is_start = |it: &Record| matches!(&it.event, Event::SlotMigration { stage: SlotMigrationStage::Started, slots, .. } if slots.contains(slot));
+    let mut since_start = scene.records(violation.places[0]).take_while(|it| !is_start(it));
+    let eviction =
+        since_start.find(|it| matches!(&it.event, Event::KeyEvicted { key } if key_slot(key) == slot))?;
+    Some(Mark::of(eviction).for_slot(slot))
 }
 
 /// A master passes RESTORE on with the payload that it got, which has the RDB version of the key's source (DV-68).
@@ -266,6 +309,36 @@ mod tests {
             desk.world.values.retain(|(_, key), _| key != KEY.as_bytes());
             desk.restart(off_s * SECOND, Event::PoweredOff);
             assert_eq!(known_as(desk), [expected], "{end_s} {written_s:?} {off_s}");
+        }
+    }
+
+    #[test]
+    fn w_x_76_explains_only_a_confirmation_beside_a_child_that_a_power_loss_has_broken() {
+        for (is_by_master, has_child, end, expected) in [
+            (true, true, Event::PoweredOff, vec![Some("X-76")]),
+            (true, false, Event::PoweredOff, vec![None]),
+            (true, true, Event::Crashed, vec![None]),
+            (false, false, Event::PoweredOff, vec![]),
+        ] {
+            let mut desk = LedgerBench::with(|it| {
+                (it.version, it.settings.appendonly, it.has_saving_child) = (Version::Redis8, true, has_child)
+            });
+            desk.set_fsynced(10 * SECOND, 1, is_by_master);
+            desk.restart(11 * SECOND, end.clone());
+            assert_eq!(known_as(desk), expected, "{is_by_master} {has_child} {end:?}");
+        }
+    }
+
+    #[test]
+    fn w_x_77_explains_only_a_power_loss_before_the_fsync_was_due() {
+        for (end_s, end, expected) in
+            [(11, Event::PoweredOff, Some("X-77")), (11, Event::Crashed, None), (20, Event::PoweredOff, None)]
+        {
+            let mut desk =
+                LedgerBench::with(|it| (it.version, it.settings.appendonly) = (Version::Valkey91, true));
+            desk.set_fsynced(10 * SECOND, 1, true);
+            desk.restart(end_s * SECOND, end);
+            assert_eq!(known_as(desk), [expected], "{end_s}");
         }
     }
 

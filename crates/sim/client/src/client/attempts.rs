@@ -41,6 +41,8 @@ pub(super) struct Attempt {
     pub(super) replicas: Option<u32>,
     /// The number of nodes that its WAITAOF has returned.
     pub(super) fsyncs: u16,
+    /// Whether the master was one of them.
+    pub(super) is_fsynced_by_master: bool,
     /// The node that replied last.
     pub(super) answered_by: Option<SocketAddr>,
     /// The connection to which it was sent last.
@@ -69,6 +71,7 @@ impl Attempt {
             told_ns: None,
             replicas: None,
             fsyncs: 0,
+            is_fsynced_by_master: false,
             answered_by: None,
             target: None,
             unreachable: None,
@@ -87,6 +90,7 @@ impl Attempt {
         self.outcome = None;
         self.replicas = None;
         self.fsyncs = 0;
+        self.is_fsynced_by_master = false;
         self.told_ns = None;
     }
 

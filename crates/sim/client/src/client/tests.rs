@@ -118,6 +118,7 @@ fn an_acknowledged_write_names_the_answering_node() {
         answered_by: None,
         replicas: None,
         fsyncs: 0,
+        is_fsynced_by_master: false,
         unanswered: false,
     };
     let done = ClientEffect::Done { operation, answered_by: Some(address(1)), failure: None };

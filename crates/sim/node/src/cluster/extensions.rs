@@ -133,7 +133,7 @@ impl Cluster {
     }
 
     /// The announced names of a node, as far as my version knows them. Works for myself too.
-    pub(super) fn names_of(&self, node: NodeIx) -> AnnouncedNames {
+    pub(crate) fn names_of(&self, node: NodeIx) -> AnnouncedNames {
         let names = if node == self.me() { &self.names } else { &self.view.peer(node).details().names };
         names.as_ref().map(|names| names.known_to(self.behaviour.version)).unwrap_or_default()
     }

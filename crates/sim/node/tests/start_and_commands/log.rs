@@ -90,8 +90,15 @@ fn ao_8_ao_9_what_was_written_during_a_rewrite_is_synced_behind_it() {
 
 #[test]
 fn dv_28_waitaof_is_answered_when_the_write_is_on_the_disk() {
-    for (policy, waits) in [("everysec", true), ("always", false), ("no", false)] {
-        let mut node = master_of(Version::Valkey91, &[("appendfsync", policy)]);
+    for (version, policy, waits) in [
+        (Version::Redis8, "everysec", true),
+        (Version::Redis8, "always", false),
+        (Version::Redis8, "no", true),
+        // DV-154.
+        (Version::Valkey91, "everysec", false),
+        (Version::Valkey91, "no", true),
+    ] {
+        let mut node = master_of(version, &[("appendfsync", policy)]);
         // The first write of a second brings the fsync of that second, so the next one has to wait.
         node.input_and_serve("SET a 1");
         node.input_and_serve("SET a 2");
@@ -103,6 +110,7 @@ fn dv_28_waitaof_is_answered_when_the_write_is_on_the_disk() {
             node.tick_after(100);
             replies.extend(node.replies().iter().map(ToString::to_string));
         }
-        assert_eq!(replies, ["[1 0]"], "{policy}");
+        let expected: &[&str] = if policy == "no" { &[] } else { &["[1 0]"] };
+        assert_eq!(replies, expected, "{policy}");
     }
 }

@@ -122,6 +122,7 @@ changes! {
     LibrariesAreNamed      "DV-75" Redis72 Valkey81 "CLIENT SETINFO tells the library of a client."
     KeysAreLeftUntouched   "DV-75" Redis72 Valkey81 "After CLIENT NO-TOUCH a client does not use the keys that it reads."
     DisksAreWaitedFor      "DV-28" Redis72 Valkey81 "WAITAOF waits until a write is on disks, and replicas tell how far theirs are."
+    WrittenCountsAsSynced  "DV-154" -      Valkey81 "With appendfsync everysec, WAITAOF counts a write as soon as it is in the page cache."
     ClientsTellAbilities   "DV-75" -       Valkey81 "CLIENT CAPA tells what a client can do."
     SetsArePacked          "DV-80" Redis72 Valkey81 "Small sets and lists are kept in one piece of memory."
     ScoresAreShort         "DV-80" Redis72 Valkey81 "Numbers with a fraction are told with as few digits as tell them apart."

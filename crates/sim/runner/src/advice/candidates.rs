@@ -76,7 +76,10 @@ pub(super) fn for_losses(run: &Summary, scenario: &Scenario) -> Vec<Candidate> {
             has(&[ForeignSuccessor]) && settings.cluster_allow_replica_migration,
             set("cluster-allow-replica-migration", "no"),
         ),
-        (has(&[AofPolicy]) && settings.appendfsync != AppendFsync::Always, set("appendfsync", "always")),
+        (
+            has(&[AofPolicy, LossCause::UnkeptFsync]) && settings.appendfsync != AppendFsync::Always,
+            set("appendfsync", "always"),
+        ),
         (has(&[AofPolicy]) && settings.no_appendfsync_on_rewrite, set("no-appendfsync-on-rewrite", "no")),
     ];
     let fitting = changes.into_iter().filter(|(fits, overrides)| *fits && !overrides.is_empty());

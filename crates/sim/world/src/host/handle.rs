@@ -343,6 +343,9 @@ impl<'a> HostHandle<'a> {
     pub(crate) fn kill_child(&mut self) -> bool {
         let mut had_child = false;
         self.call_process(|process, cx| had_child = process.kill_child(cx));
+        if had_child {
+            self.cx.machine.child_killed_ns = Some(self.cx.now().0);
+        }
         had_child
     }
 

@@ -57,6 +57,8 @@ pub(crate) struct Machine {
     is_ephemeral: bool,
     /// The number of inputs that have arrived since the process was paused.
     pub(super) inputs_while_paused: u64,
+    /// When a fault last killed a forked child, in ns.
+    pub(crate) child_killed_ns: Option<u64>,
     /// The time at which the last stall of a process ended.
     pub(super) last_stall_end: Nanos,
     pub(super) long_blocks: LongBlocks,
@@ -165,6 +167,7 @@ impl Machine {
             drift_faults: Vec::new(),
             is_ephemeral,
             inputs_while_paused: 0,
+            child_killed_ns: None,
             last_stall_end: Nanos::ZERO,
             long_blocks: LongBlocks::default(),
             loads: Loads::default(),

@@ -22,8 +22,8 @@ use std::net::{IpAddr, SocketAddr};
 use rcsim_devices::{DiskFault, HostIx};
 use rcsim_engine::Nanos;
 use rcsim_observe::{
-    BlindSpot, CrashReport, DiskTrouble, KeyState, NodeView, Operation, Place, Process, StoredData,
-    StoredValue, WorldView,
+    AofComparison, BlindSpot, CrashReport, DiskTrouble, KeyState, NodeView, Operation, Place, Process,
+    StoredData, StoredValue, WorldView,
 };
 use rcsim_protocol::{AddressIx, Epoch, NodeId, NodeIx, Settings, SlotSet};
 
@@ -130,6 +130,10 @@ impl WorldView for At<'_> {
         self.machine(place).disk_wipe_count()
     }
 
+    fn child_killed_ns(&self, place: Place) -> Option<u64> {
+        self.machine(place).child_killed_ns
+    }
+
     fn backups_restored(&self, place: Place) -> u32 {
         self.machine(place).restore_count()
     }
@@ -228,6 +232,10 @@ impl WorldView for At<'_> {
     fn stored_data(&self, place: Place) -> StoredData {
         let machine = self.machine(place);
         rcsim_node::stored_data(machine.settings(), machine.behaviour(), &machine.read_all_files())
+    }
+
+    fn compare_with_aof(&self, place: Place) -> Option<AofComparison> {
+        self.hosts[place].model_process()?.compare_with_aof(&|| self.machine(place).read_all_files())
     }
 
     fn can_read_stored_data(&self, place: Place) -> bool {

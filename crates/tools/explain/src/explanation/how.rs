@@ -50,9 +50,9 @@ fn of_lost_writes(
     class: LossCause,
     acknowledged_ns: RangeInclusive<u64>,
 ) {
-    use LossCause::{AofPolicy, EmptySuccessor, FullResync, OldSnapshot};
+    use LossCause::{AofPolicy, EmptySuccessor, FullResync, OldSnapshot, UnkeptFsync};
     let (first_ns, last_ns) = acknowledged_ns.into_inner();
-    let is_of_restart = matches!(class, AofPolicy | EmptySuccessor | FullResync | OldSnapshot);
+    let is_of_restart = matches!(class, AofPolicy | EmptySuccessor | FullResync | OldSnapshot | UnkeptFsync);
     if is_of_restart && of_restart(run, harm, owner, first_ns) {
         return;
     }

@@ -114,7 +114,12 @@ impl<'a> LossGroup<'a> {
             }
             // The owner may be a replaced master whose successor has lost its disk.
             C::NoCopyLeft if self.restart(owner).is_empty() => evidence.records.extend(self.restart(acker)),
-            C::EmptySuccessor | C::OldSnapshot | C::AofPolicy | C::NoCopyLeft | C::UnreadableSnapshot => {
+            C::EmptySuccessor
+            | C::OldSnapshot
+            | C::AofPolicy
+            | C::UnkeptFsync
+            | C::NoCopyLeft
+            | C::UnreadableSnapshot => {
                 evidence.records.extend(self.restart(owner));
             }
             C::FullResync => {

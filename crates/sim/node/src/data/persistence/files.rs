@@ -5,6 +5,7 @@
 use std::fmt::Write;
 
 use rcsim_protocol::Settings;
+use rcsim_protocol::arguments::quoted;
 
 use super::into_shared_bytes;
 use crate::data::disk::DiskStep;
@@ -105,6 +106,9 @@ impl FileSet {
             [(self.base.as_slice(), 'b'), (self.history.as_slice(), 'h'), (self.incr.as_slice(), 'i')];
         for (files, kind) in kinds {
             for LogFile { name, seq } in files {
+                // Like a real server, it overlooks a single quote, and then cannot read its own manifest.
+                let is_plain = name.bytes().all(|byte| byte.is_ascii_graphic() && !b"\\\"".contains(&byte));
+                let name = if is_plain { name } else { &quoted(name.as_bytes()) };
                 writeln!(text, "file {name} seq {seq} type {kind}").expect("a string takes all");
             }
         }
@@ -179,6 +183,15 @@ mod tests {
                     file appendonly.aof.1.incr.aof seq 1 type h\nfile appendonly.aof.2.incr.aof seq 2 type i\n";
         assert_eq!(files.text(), text);
         assert_eq!(FileSet::parse(text.as_bytes()), Some(files));
+    }
+
+    #[test]
+    fn ao_2_a_name_with_a_space_is_quoted() {
+        let names = FileNames { directory: "aof".to_owned(), stem: "append only.aof".to_owned() };
+        let mut files = FileSet::default();
+        files.add_incr_file(&names);
+        assert_eq!(files.text(), "file \"append only.aof.1.incr.aof\" seq 1 type i\n");
+        assert_eq!(FileSet::parse(files.text().as_bytes()), Some(files));
     }
 
     #[test]

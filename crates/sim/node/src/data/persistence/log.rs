@@ -6,7 +6,7 @@
 use rcsim_observe::Event;
 use rcsim_observe::reason::ExitCause;
 use rcsim_protocol::settings::AppendFsync;
-use rcsim_protocol::{Command, Offset, Rule};
+use rcsim_protocol::{Change, Command, Offset, Rule};
 
 use super::files::{FileNames, FileSet};
 use super::rewrite::Rewrites;
@@ -278,19 +278,30 @@ impl Data {
         }
     }
 
-    /// The replication offset up to which all writes are fsynced to the local AOF; `None` if the AOF is off. With
-    /// `appendfsync no`, written bytes count as durable (DV-28).
+    /// The replication offset up to which all writes are fsynced to the local AOF; `None` if the AOF is off (DV-28).
     pub(crate) fn durable_offset(&self) -> Option<Offset> {
         let log = &self.persistence.log;
         let is_synced = log.written <= log.synced && !log.fsync_runs && log.fsync_error.is_none();
         let is_idle = log.buffer.is_empty() && log.in_flight.is_none();
-        let is_all = is_idle && (is_synced || self.settings.appendfsync == AppendFsync::No);
-        let until = match self.settings.appendfsync {
-            _ if is_all => self.replication.offset(),
-            AppendFsync::No => log.written_until,
-            _ => log.synced_until,
-        };
+        // The start of a rewrite resets the counts, although the fsync of the old file is still running (W-X-76).
+        let skips_fsync = self.behaviour.has(Change::WrittenCountsAsSynced)
+            && self.settings.appendfsync == AppendFsync::EverySec;
+        let until =
+            if is_idle && (is_synced || skips_fsync) { self.replication.offset() } else { log.synced_until };
         (log.state == LogState::On).then_some(until)
+    }
+
+    /// Whether the settings ask for an AOF, and nothing is under way that keeps a change of the keys out of its files.
+    pub(crate) fn is_aof_at_rest(&self) -> bool {
+        let Persistence { log, child, rewrite_scheduled, .. } = &self.persistence;
+        let is_written = log.buffer.is_empty() && log.in_flight.is_none() && log.error().is_none();
+        let is_replacing_data = self.is_loading() || self.replication.link.is_in_transfer();
+        self.settings.appendonly
+            && is_written
+            && self.queued_propagation_len() == 0
+            && child.is_none()
+            && !rewrite_scheduled
+            && !is_replacing_data
     }
 }
 

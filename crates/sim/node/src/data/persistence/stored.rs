@@ -1,10 +1,11 @@
-//! Computes the data that a stopped node would load if it started now.
+//! Computes the data that a node would load if it started now.
 //!
 //! Rules: AO-15, RB-5. No file and no running node is changed.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use rcsim_observe::{StoredData, StoredValue};
+use rcsim_observe::{AofComparison, StoredData, StoredValue};
 use rcsim_protocol::{Behaviour, ReplicationId, Settings, Version};
 
 use super::damage::DataDamage;
@@ -27,6 +28,24 @@ pub fn stored_data_of_binary(settings: &Settings, version: Version, disk: &Files
     match read(settings, Behaviour { version, ..Behaviour::default() }, disk) {
         Ok(data) => Some(values(&data)),
         Err(damage) => (!is_beyond_the_model(&damage)).then(StoredData::new),
+    }
+}
+
+impl Data {
+    /// Compares the keys in memory with those in the AOF, in all databases and with their TTLs.
+    pub(crate) fn compare_with_aof(&self, disk: &Files) -> AofComparison {
+        let Ok(stored) = read(&self.settings, self.behaviour, disk) else { return AofComparison::Unreadable };
+        let mut digests: BTreeMap<&[u8], [Option<u64>; 2]> = BTreeMap::new();
+        for (side, keyspace) in [&self.keyspace, &stored].into_iter().enumerate() {
+            for (key, digest) in keyspace.key_digests() {
+                let sum = digests.entry(key).or_default()[side].get_or_insert(0);
+                *sum = sum.wrapping_add(digest);
+            }
+        }
+        let different = digests.into_iter().filter(|(_, [memory, file])| memory != file);
+        AofComparison::Different(
+            different.map(|(key, sums)| (key.to_vec(), sums.map(|it| it.is_some()))).collect(),
+        )
     }
 }
 

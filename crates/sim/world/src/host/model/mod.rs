@@ -39,8 +39,8 @@ use litemap::LiteMap;
 use rcsim_devices::{ConnId, Delivery, FsyncOp, What};
 use rcsim_engine::{Nanos, Span};
 use rcsim_node::replication::BulkPiece;
-use rcsim_node::{ClientInput, ConnectionId, Context, LinkId, Node, prefetch_fields};
-use rcsim_observe::{Event, NodeView, StoredValue};
+use rcsim_node::{ClientInput, ConnectionId, Context, Files, LinkId, Node, prefetch_fields};
+use rcsim_observe::{AofComparison, Event, NodeView, StoredValue};
 use rcsim_protocol::bus::Message;
 use rcsim_protocol::{Command, Registry, Settings};
 use rcsim_scenario::Session;
@@ -233,6 +233,11 @@ impl ModelProcess {
     /// The state of a key, even if it has expired.
     pub(crate) fn key_state(&self, database: u32, key: &[u8]) -> Option<rcsim_observe::KeyState> {
         self.node.observed().key_state(database, key)
+    }
+
+    /// See [`WorldView::compare_with_aof`](rcsim_observe::WorldView::compare_with_aof).
+    pub(crate) fn compare_with_aof(&self, read_files: &dyn Fn() -> Files) -> Option<AofComparison> {
+        self.node.observed().compare_with_aof(read_files)
     }
 
     /// The size of the node's data in bytes, and whether the node is a replica.
