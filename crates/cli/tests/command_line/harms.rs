@@ -378,3 +378,30 @@ fn the_slots_of_a_stranger_count_only_after_it_has_met_the_cluster() {
     let met = lost_writes(&[json!({ "at": "8s", "cli": "-h n1 CLUSTER MEET 10.0.0.7 6379" })]);
     assert!(met.code == 1 && met.stdout.contains("acknowledged writes were lost"), "{}", met.stdout);
 }
+
+#[test]
+fn a_limit_on_outages_counts_refused_writes_unless_it_says_otherwise() {
+    let code = |expectation: Value| {
+        let keys = json!({
+            "cluster": { "settings": { "cluster-node-timeout": "1s", "min-replicas-to-write": 1 } },
+            "timeline": [{ "at": "2s", "crash": "n4", "for": "8s" }],
+            "expect": [expectation],
+        });
+        rcsim_reading(&scenario(keys).to_string(), &["run", "-", "-q"]).code
+    };
+    for key in ["longest-outage", "time-down"] {
+        assert_eq!(code(json!({ key: "3s" })), 1, "{key}");
+        assert_eq!(code(json!({ key: "30s" })), 0, "{key}");
+        assert_eq!(code(json!({ key: "3s", "writes": false })), 0, "{key}");
+        assert_eq!(code(json!({ key: { "at-least": "3s" } })), 1, "{key}");
+    }
+}
+
+#[test]
+fn a_sweep_that_passes_says_what_its_nemesis_never_tried() {
+    let nemesis = json!({ "faults": { "pause": 1 }, "from": "2s", "length": ["4s", "5s"] });
+    let text = scenario(json!({ "nemesis": nemesis })).to_string();
+    let swept = rcsim_reading(&text, &["explore", "-", "--seeds", "3"]);
+    assert_eq!(swept.code, 0, "{}", swept.stdout);
+    assert!(swept.stdout.contains("never tried crashes, partitions, slot moves,"), "{}", swept.stdout);
+}

@@ -6,6 +6,8 @@ use std::fmt;
 use rcsim_observe::reason::{BindCause, PromotionCause, VoteDenied};
 use rcsim_observe::{Event, FaultLedger, Record, Summary, Verdict};
 use rcsim_protocol::phrases::counted;
+use rcsim_report::never_tried;
+use rcsim_scenario::ActionKind;
 
 /// Something that can happen in a case, and that a test may depend on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -39,6 +41,9 @@ pub struct Coverage {
     empty_expectations: BTreeMap<String, String>,
     /// The texts of the expectations that were met in some case.
     met_expectations: BTreeSet<String>,
+    /// The names of the events that some case has had, and the kinds of the faults with an effect.
+    events: BTreeSet<&'static str>,
+    actions: BTreeSet<ActionKind>,
 }
 
 /// The cases of a test had none of what it needs, so its pass would prove nothing.
@@ -67,6 +72,8 @@ impl Coverage {
             has_faults: !summary.faults.is_empty(),
             has_effective_faults: summary.faults.iter().any(FaultLedger::fired),
             excused: excused.collect(),
+            events: summary.coverage.keys().copied().collect(),
+            actions: summary.faults.iter().filter(|it| it.fired()).filter_map(|it| it.kind).collect(),
             ..Coverage::default()
         };
         for result in &summary.expectations {
@@ -93,6 +100,8 @@ impl Coverage {
         }
         self.empty_expectations.extend(other.empty_expectations);
         self.met_expectations.extend(other.met_expectations);
+        self.events.extend(other.events);
+        self.actions.extend(other.actions);
     }
 
     /// Why all cases together have tested nothing; `None` if they have. A single case may lack what they need.
@@ -147,6 +156,10 @@ impl fmt::Display for Coverage {
         });
         if !self.excused.is_empty() {
             write!(formatter, "; excused violations: {}", Vec::from_iter(excused).join(", "))?;
+        }
+        let untried = never_tried::subjects(&|it| self.events.contains(it), &|it| self.actions.contains(&it));
+        if !untried.is_empty() {
+            write!(formatter, "; never tried: {}", never_tried::in_one_line(&untried))?;
         }
         Ok(())
     }

@@ -29,6 +29,7 @@
 //! | `outline` | the events that changed the outcome of a run |
 //! | [`binaries`] | the server binaries of a run, and their crashes |
 //! | [`unjudged`] | the invariants that were not judged, and why |
+//! | [`never_tried`] | what many runs have left out |
 //! | [`attributions`] | the events behind known weaknesses and exemptions |
 //! | [`paint`] | styles for text, so that the caller decides about colours |
 //! | [`json`] | the JSON object of `--format json` |
@@ -89,6 +90,7 @@ pub mod losses;
 pub mod markup;
 pub mod narration;
 pub mod ndjson;
+pub mod never_tried;
 mod outline;
 pub mod paint;
 mod programs;

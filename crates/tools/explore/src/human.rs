@@ -17,7 +17,7 @@ use rcsim_report::secrets::Secrets;
 use rcsim_report::table::{Align, table};
 use rcsim_report::verdict::accept_line;
 use rcsim_report::verdict::{despite, warning_suffix};
-use rcsim_report::{Interest, Paint, Plain, Style, answer, wrap};
+use rcsim_report::{Interest, Paint, Plain, Style, answer, never_tried, wrap};
 use rcsim_runner::{FinishedRun, Keep, Options, SearchBudget, Servers};
 
 use crate::binary_record::BinaryRecord;
@@ -330,8 +330,34 @@ impl SweepReport<'_> {
         let width = self.about.width;
         let tally = &self.swept.tally;
         let line = wrap(&self.verdict_line().1, width, "    ");
-        let rows = [self.about.causes, &Vec::from_iter(self.harms()), &crate::answer::rows(tally)].concat();
+        let mut rows =
+            [self.about.causes, &Vec::from_iter(self.harms()), &crate::answer::rows(tally)].concat();
+        rows.extend(self.never_tried(&|subjects| subjects.join(", ")));
         [line, answer::lines(&rows, width, self.paint)].concat()
+    }
+
+    /// What the random faults of a sweep without failures have left out.
+    fn never_tried(&self, list: &dyn Fn(&[&str]) -> String) -> Option<AnswerRow> {
+        let scenario = &self.description.scenario;
+        let nemesis = scenario.nemesis.as_ref()?;
+        let tally = &self.swept.tally;
+        // The events of binaries may be hidden, and the tests of a program are about the program.
+        let is_about_model = self.description.binaries.is_empty() && !scenario.runs_programs();
+        if !is_about_model || tally.gravest() != Some(RunConclusion::Judged(Verdict::Passed)) {
+            return None;
+        }
+        let events = tally.coverage.events();
+        let has_action = |kind| {
+            scenario.draws_everything()
+                || nemesis.faults.iter().any(|(fault, _)| fault.action_kind() == kind)
+                || scenario.timeline.iter().any(|entry| entry.kind() == kind)
+        };
+        let subjects = never_tried::subjects(&|name| events.contains(name), &has_action);
+        (!subjects.is_empty()).then(|| AnswerRow {
+            label: "never tried",
+            lines: vec![list(&subjects)],
+            style: Style::Doubt,
+        })
     }
 
     /// The seeds with each harm, and the line that accepts all harms.

@@ -39,6 +39,7 @@ impl SweepReport<'_> {
         rows.extend(self.harms());
         rows.extend(crate::answer::short_rows(tally).into_iter().map(|row| row.shortened(cut.details)));
         rows.extend(self.avoided_bugs());
+        rows.extend(self.never_tried(&rcsim_report::never_tried::in_one_line));
         let mut last = wrap(&self.verdict_line().1, self.about.width, "    ");
         last.extend(answer::lines(&rows, self.about.width, self.paint));
         last.push(
