@@ -96,12 +96,13 @@ fn a_missing_rule_does_not_change_what_is_drawn() {
 
 #[test]
 fn a_key_that_would_be_ignored_is_refused() {
-    let text = r#"{ "name": "a", "cluster": { "masters": 5 }, "nemesis": { "faults": "everything", "gap": ["1s", "2s"] } }"#;
+    let text =
+        r#"{ "name": "a", "until": "9s", "nemesis": { "faults": "everything", "gap": ["1s", "2s"] } }"#;
     let errors =
         rcsim_scenario::parse(text, "a", &rcsim_runner::vocabulary()).expect_err("two keys are drawn");
     let errors = errors.render(Colour::Plain);
     assert!(
-        errors.contains("\"masters\" cannot be set") && errors.contains("\"gap\" cannot be set"),
+        errors.contains("\"until\" cannot be set") && errors.contains("\"gap\" cannot be set"),
         "{errors}"
     );
 }

@@ -82,6 +82,7 @@ mod functions;
 mod fuzz_seeds;
 mod fuzzer;
 mod gateway;
+mod given_cluster;
 mod golden;
 #[path = "../golden/compare.rs"]
 mod golden_file;

@@ -40,7 +40,9 @@ mod workload;
 
 #[cfg(feature = "binaries")]
 pub use case::hold_with;
-pub use case::{Case, Layout, cases, cases_of, everything, hold, nemesis, repeatable, small, with_faults};
+pub use case::{
+    Case, Layout, SearchSubject, cases, cases_of, everything, hold, nemesis, repeatable, small, with_faults,
+};
 pub use comparison::{Comparison, Figures};
 pub use coverage::{Coverage, CoverageError, Covered};
 pub use finished_run::FinishedRun;

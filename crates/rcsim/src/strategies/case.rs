@@ -203,13 +203,39 @@ pub fn nemesis() -> impl Strategy<Value = Case> {
     search(cases(topologies(3..=5, 1..=2), settings(), workloads(0..=3), timeline))
 }
 
-/// The scenarios of `rcsim explore library/nemesis`, for servers of this version: random clusters, settings, clients,
-/// faults and operator commands.
-pub fn everything(version: Version) -> impl Strategy<Value = Case> {
+/// What [`everything`] searches: a [`Version`], for which it draws clusters too, or your own cluster as a [`Builder`] or a
+/// [`Scenario`].
+pub trait SearchSubject {
+    /// The scenario from which the cases are drawn.
+    fn into_template(self) -> Scenario;
+}
+
+impl SearchSubject for Version {
+    fn into_template(self) -> Scenario {
+        let mut template = Scenario::named("a generated case");
+        template.cluster.set_version(self);
+        template
+    }
+}
+
+impl<T: Layout> SearchSubject for T {
+    fn into_template(self) -> Scenario {
+        let base = self.into_base();
+        assert!(base.timeline.is_empty(), "`everything` draws the timeline, so its scenario must have none");
+        Scenario { states_cluster: true, ..base }
+    }
+}
+
+/// The scenarios of the nemesis `everything`: random faults and operator commands, on your own cluster or on random ones of
+/// a version.
+///
+/// # Panics
+/// If the builder has an error, the cluster is not formed, or the scenario has a timeline.
+pub fn everything(subject: impl SearchSubject) -> impl Strategy<Value = Case> {
+    let template = subject.into_template();
     let numbers = proptest::collection::vec(any::<u16>(), CHOICES);
     repeatable((numbers, any::<u64>().no_shrink()).prop_map(move |(numbers, seed)| {
-        let mut template = Scenario { seed: Some(seed), ..Scenario::named("a generated case") };
-        template.cluster.set_version(version);
+        let template = Scenario { seed: Some(seed), ..template.clone() };
         Case {
             scenario: rcsim_runner::draw_everything(&template, &mut ShrinkingChoices(numbers.iter())),
             seed,

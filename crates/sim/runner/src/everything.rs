@@ -1,5 +1,5 @@
-//! The nemesis `everything`: draws a whole scenario from a seed, with its cluster, settings, clients, faults and
-//! operator commands.
+//! The nemesis `everything`: draws a timeline of faults and operator commands from a seed. Unless the user gives a cluster,
+//! it first draws one, with its settings and clients.
 //!
 //! The timeline is a series of *episodes*, such as a crash, a manual failover or a slot move. Three choices make rare
 //! states common. Each scenario uses only a few kinds of episodes, of one theme (swarm testing). Most episodes hit one shard. And an
@@ -11,7 +11,8 @@
 //! | Module | Contents |
 //! |---|---|
 //! | [`dice`], [`themes`] | random values of the usual forms, and the ranges from which scenarios are drawn |
-//! | [`setup`] | nodes, settings, devices and clients |
+//! | [`setup`], [`given_cluster`] | nodes, settings, devices and clients: drawn ones, and the user's |
+//! | [`crossed`], [`features`], [`examination`] | plans that fit any cluster, what they add to a drawn one, and their end |
 //! | [`busy_slots`] | the slots that clients write to, and the slots of each master |
 //! | [`actions`] | actions and expectations with the defaults of a file |
 //! | [`script`] | the timeline under construction, and the choice of victims |
@@ -31,10 +32,14 @@ mod atomic_moves;
 mod audit;
 mod busy_slots;
 mod commands;
+mod crossed;
 mod dice;
 mod drills;
 mod episodes;
+mod examination;
 mod faults;
+mod features;
+mod given_cluster;
 mod known_settings;
 mod operations;
 mod own_meet;
@@ -69,7 +74,7 @@ pub(crate) const ORDERLY_EXPECTATIONS: [Expectation; 2] =
     [Expectation::LostAcknowledgedWrites(LostWrites::NONE), Expectation::Linearizable(true)];
 
 /// Draws a scenario. The version, settings, missing rules and limits of `template` are kept, and so are the
-/// versions of its nemesis.
+/// versions of its nemesis. If it [gives a cluster](Scenario::gives_cluster), only the timeline is drawn.
 pub fn draw_everything(template: &Scenario, choices: &mut dyn Choices) -> Scenario {
     draw_in_theme(template, None, None, choices).1
 }
@@ -93,7 +98,7 @@ fn draw_in_theme(
     let given = &template.cluster.settings;
     drawn.cluster.settings.retain(|(name, _)| given.iter().all(|(other, _)| other != name));
     drawn.cluster.settings.extend(given.iter().cloned());
-    if !setup.is_given(unlogged_buffer::PREAMBLE) {
+    if !setup.is_given(unlogged_buffer::PREAMBLE) && setup.given.is_none() {
         unlogged_buffer::avoid(&mut drawn, &setup.steering);
     }
     (setup, drawn)

@@ -77,8 +77,7 @@ pub use request::{FailoverOption, RequestFilter, RequestMoment};
 pub use restart_change::RestartChange;
 pub(crate) use rollout::ROLLOUT;
 pub use rollout::{Readiness, ReadinessProbe, ReadyState, Rollout, RolloutAddress, RolloutOrder};
-pub(crate) use script::shell_quoted;
-pub use script::{LATE_LOOKUP, NODE_VARIABLE, SERVERS, Script, ScriptError};
+pub use script::{LATE_LOOKUP, NODE_VARIABLE, SERVERS, Script, ScriptError, shell_quoted};
 pub use server_call::{
     AWAIT_PROGRAM, BEFORE_7_0, CANNOT_CONTINUE, ServerCall, StartingServers, TOOL_VARIABLE,
 };
@@ -174,6 +173,9 @@ object! {
         pub stated_defaults: Vec<AssumedValue>,
         /// Whether a test or a client outside the scenario may send commands to its nodes.
         pub is_steered: bool,
+        /// Whether its file describes a cluster for the nemesis `everything`, even if only by repeating a default. Ask
+        /// [`Scenario::gives_cluster`].
+        pub states_cluster: bool,
     }
 }
 
@@ -203,10 +205,24 @@ impl Scenario {
         Scenario { name: name.to_owned(), cluster: Cluster::default(), ..completed(r#"{ "name": "" }"#) }
     }
 
-    /// Whether its nemesis has `"faults": "everything"`, which is read as an empty list. Each seed then draws a whole
-    /// scenario; of this one only the version, settings, missing rules, known weaknesses and limits are kept.
+    /// Whether its nemesis has `"faults": "everything"`, which is read as an empty list. Each seed then draws a
+    /// timeline, and also a cluster unless the scenario [gives one](Scenario::gives_cluster).
     pub fn draws_everything(&self) -> bool {
         self.nemesis.as_ref().is_some_and(|nemesis| nemesis.faults.is_empty())
+    }
+
+    /// Whether it says more about its cluster than the version, the settings and the missing rules. The nemesis
+    /// `everything` then keeps the nodes, devices, data and clients.
+    pub fn gives_cluster(&self) -> bool {
+        let Cluster { version, assumed_version, settings, without, releases, .. } = self.cluster.clone();
+        let plain = Cluster { version, assumed_version, settings, without, releases, ..Cluster::default() };
+        let usual_devices = (NetworkSpec::default(), DiskSpec::default(), ProcessSpec::default());
+        self.states_cluster
+            || self.cluster != plain
+            || (self.network.clone(), self.disk.clone(), self.process) != usual_devices
+            || self.data.is_some()
+            || !self.clients.is_empty()
+            || !self.expect.is_empty()
     }
 
     /// This scenario as JSON text; [`parse`](crate::parse) reads it back to an equal value. Default values are left out,
@@ -227,6 +243,13 @@ impl Scenario {
             *clients = Json::List(self.clients.iter().map(ClientSpec::write_in_full).collect());
         }
         self.write_version(&mut keys);
+        if let Some((_, Json::Object(cluster))) = keys.iter_mut().find(|(key, _)| key == "cluster")
+            && self.states_cluster
+            && cluster.iter().all(|(key, _)| key != "masters")
+        {
+            // Without any of its keys, the cluster would be drawn.
+            cluster.push(("masters".to_owned(), Json::raw(self.cluster.masters)));
+        }
         self.write_fork_time(&mut keys);
         self.write_stated_defaults(&mut keys);
         Json::Object(keys).print()

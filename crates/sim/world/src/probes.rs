@@ -152,7 +152,7 @@ fn probe_of(io: &Io) -> LivenessProbe {
 
 /// The AUTH for the default user. If that user is off or its password is hashed, the first other user with a known
 /// password is taken.
-fn login(settings: &Settings) -> Option<Command> {
+pub(crate) fn login(settings: &Settings) -> Option<Command> {
     let users: Vec<Vec<&str>> = settings.user.0.iter().map(|line| line.split(' ').collect()).collect();
     let Some(default) = users.iter().find(|rules| rules[0] == "default") else {
         return (!settings.requirepass.is_empty()).then(|| Command::new(["AUTH", &settings.requirepass]));

@@ -120,7 +120,7 @@ fn announce_own_address(script: &mut Script<'_, '_>) {
     set_for_a_while(script, &node, name, &format!("ip-of:{node}"));
 }
 
-fn set_for_a_while(script: &mut Script<'_, '_>, node: &str, name: &str, value: &str) {
+pub(super) fn set_for_a_while(script: &mut Script<'_, '_>, node: &str, name: &str, value: &str) {
     if !script.setup.is_given(name) {
         script.add(command(host(node), &["CONFIG", "SET", name, value]));
         let initial = tunables::initial_value(script.setup, name);
@@ -283,8 +283,10 @@ pub(super) fn write_keys(script: &mut Script<'_, '_>) {
                 "WAITAOF 1 1 1200",
             ]);
             let node = script.member();
+            let port = script.setup.port(&node);
             let key = script.setup.busy.key(0, "awaited");
-            script.shell(&format!("printf 'INCR {key}\\n{wait}\\n' | timeout 2 redis-cli -h {node}"));
+            script
+                .shell(&format!("printf 'INCR {key}\\n{wait}\\n' | timeout 2 redis-cli -h {node} -p {port}"));
         }
     }
 }

@@ -3,23 +3,20 @@
 //! The busy slots are at different places from scenario to scenario, so that a server cannot pass by handling only the
 //! first slot or the first range of a claim.
 
-use rcsim_protocol::{SLOT_COUNT, Slot, SlotSet};
+use rcsim_protocol::{SLOT_COUNT, Slot, SlotSet, key_slot};
 
 use super::dice::Dice;
 
-/// Two slots in ascending order, each with a key prefix whose first hash tag is in that slot.
-type Pair = [(u16, &'static str); 2];
+/// Two slots in ascending order, each with the number of a key prefix whose first hash tag is in that slot.
+type Pair = [(u16, u32); 2];
 
-const LOWEST: Pair = [(0, "k7259"), (1, "k12060")];
+const LOWEST: Pair = [(0, 7259), (1, 12060)];
 
 /// The last slots, two neighbours in different words of a bitmap, and two slots far from each other.
-const OTHERS: [Pair; 3] = [
-    [(16382, "k12310"), (16383, "k323")],
-    [(8191, "k6730"), (8192, "k1788")],
-    [(6400, "k8584"), (12351, "k27705")],
-];
+const OTHERS: [Pair; 3] =
+    [[(16382, 12310), (16383, 323)], [(8191, 6730), (8192, 1788)], [(6400, 8584), (12351, 27705)]];
 
-/// The busy slots, which `n1` owns at first. Methods take the index of a busy slot, 0 or 1.
+/// The busy slots, which the first shard owns at first. Methods take the index of a busy slot, 0 or 1.
 #[derive(Clone, Copy)]
 pub(super) struct BusySlots {
     pair: Pair,
@@ -36,17 +33,27 @@ impl BusySlots {
         BusySlots { pair, are_alone: may_be_alone && dice.one_in(3) }
     }
 
+    /// These slots of a given cluster.
+    pub(super) fn at(slots: [u16; 2]) -> BusySlots {
+        let with_prefix = |slot: u16| {
+            let fits = |prefix: &u32| key_slot(key(*prefix, "").as_bytes()).number() == slot;
+            (slot, (0..).find(fits).expect("every slot has keys"))
+        };
+        let [one, other] = slots;
+        BusySlots { pair: [one.min(other), one.max(other)].map(with_prefix), are_alone: false }
+    }
+
     pub(super) fn number(&self, index: usize) -> u16 {
         self.pair[index].0
     }
 
-    pub(super) fn prefix(&self, index: usize) -> &'static str {
-        self.pair[index].1
+    pub(super) fn prefix(&self, index: usize) -> String {
+        format!("k{}", self.pair[index].1)
     }
 
     /// The name of a key in a busy slot.
     pub(super) fn key(&self, index: usize, name: impl std::fmt::Display) -> String {
-        format!("{{{}:0}}:{name}", self.prefix(index))
+        key(self.pair[index].1, name)
     }
 
     /// The target that selects the present owner of the first busy slot.
@@ -89,6 +96,10 @@ impl BusySlots {
     }
 }
 
+fn key(prefix: u32, name: impl std::fmt::Display) -> String {
+    format!("{{k{prefix}:0}}:{name}")
+}
+
 fn slot(number: u16) -> Slot {
     Slot::new(number).expect("the number is below the slot count")
 }
@@ -99,13 +110,10 @@ mod tests {
 
     #[test]
     fn keys_are_in_their_slots() {
-        for pair in OTHERS.into_iter().chain([LOWEST]) {
+        for pair in OTHERS.into_iter().chain([LOWEST, BusySlots::at([9000, 77]).pair]) {
             let busy = BusySlots { pair, are_alone: false };
             for index in 0..2 {
-                assert_eq!(
-                    rcsim_protocol::key_slot(busy.key(index, "a").as_bytes()),
-                    slot(busy.number(index))
-                );
+                assert_eq!(key_slot(busy.key(index, "a").as_bytes()), slot(busy.number(index)));
             }
         }
     }

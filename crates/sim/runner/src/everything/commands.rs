@@ -67,9 +67,9 @@ pub(crate) fn draw_with_commands(
     themes.retain(|(_, (theme, _))| is_standard || !theme.needs_standard_setup);
     let (theme, oracle) = dice.one_in(3).then(|| dice.pick_weighted(&themes)).unzip();
     let (setup, mut scenario) = draw_in_theme(template, theme, Some(release), choices);
-    // An orderly theme knows which keys and replies to expect.
-    if theme.is_none() {
-        if setup.theme.sequence == Sequence::Orderly || dice.one_in(3) {
+    // An orderly theme knows which keys and replies to expect, and so does the examination of a crossed plan.
+    if theme.is_none() || template.gives_cluster() {
+        if matches!(setup.theme.sequence, Sequence::Orderly | Sequence::Crossed) || dice.one_in(3) {
             return scenario;
         }
         scenario.name += ", with random commands";

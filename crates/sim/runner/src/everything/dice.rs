@@ -14,6 +14,11 @@ impl<'a> Dice<'a> {
         Dice { choices }
     }
 
+    /// The source itself, for generators that the nemesis shares.
+    pub(super) fn choices(&mut self) -> &mut dyn Choices {
+        self.choices
+    }
+
     /// True once in `times`.
     pub(super) fn one_in(&mut self, times: u32) -> bool {
         self.choices.one_in(times)

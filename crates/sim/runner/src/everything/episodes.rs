@@ -4,16 +4,17 @@ use super::commands::troubles;
 use super::script::Script;
 use super::themes::Sequence;
 use super::{
-    admin, ambushes, atomic_moves, drills, faults, operations, races, redirects, shifts, slips, slot_moves,
+    admin, ambushes, atomic_moves, crossed, drills, faults, operations, races, redirects, shifts, slips,
+    slot_moves,
 };
 
 /// A kind of episode.
 #[derive(Clone, Copy)]
 pub(super) struct Episode {
     /// Adds its entries.
-    add: fn(&mut Script<'_, '_>),
+    pub(super) add: fn(&mut Script<'_, '_>),
     /// The events that it often causes, at which the next episode may start.
-    causes: &'static [&'static str],
+    pub(super) causes: &'static [&'static str],
 }
 
 // The events of each kind of change in the cluster.
@@ -41,13 +42,14 @@ const HANDOVER: &[&str] = &[
     "promoted",
     "reconfigured",
 ];
-const ROLE_CHANGE: &[&str] = &["reconfigured", "config-saved", "role-seen", "full-resync", "replication-up"];
+pub(super) const ROLE_CHANGE: &[&str] =
+    &["reconfigured", "config-saved", "role-seen", "full-resync", "replication-up"];
 const EPOCH_CHANGE: &[&str] = &["config-epoch-changed", "epoch-collision", "config-saved"];
 const MEMBERSHIP: &[&str] = &["node-added", "handshake-completed", "config-saved"];
 const SLOT_MOVE: &[&str] =
     &["slot-opened", "keys-migrated", "slot-closed", "slots-moved", "config-epoch-changed"];
 const ATOMIC_SLOT_MOVE: &[&str] = &["slot-migration", "slot-migration-failed", "slots-moved"];
-const FILES: &[&str] = &["aof-rewritten", "rdb-saved"];
+pub(super) const FILES: &[&str] = &["aof-rewritten", "rdb-saved"];
 
 pub(super) const CRASH: Episode = Episode { add: faults::crash, causes: FAILOVER };
 pub(super) const POWER_OFF: Episode = Episode { add: faults::power_off, causes: FAILOVER };
@@ -131,6 +133,9 @@ pub(super) const RECKLESS_COMMANDS: Episode = Episode { add: shifts::reckless, c
 /// Adds the episodes of one scenario.
 pub(super) fn draw(script: &mut Script<'_, '_>) {
     let theme = script.setup.theme;
+    if theme.sequence == Sequence::Crossed {
+        return crossed::draw(script);
+    }
     let swarm: Vec<Episode> =
         (0..script.dice.between(2, 5)).map(|_| script.dice.pick(theme.episodes)).collect();
     if !script.setup.is_formed {
@@ -147,7 +152,9 @@ pub(super) fn draw(script: &mut Script<'_, '_>) {
         }
         match theme.sequence {
             _ if theme.is_shift => (),
-            Sequence::Overlapping => choose_next_start(script, episode, 3 * script.setup.timeout_ms + 1000),
+            Sequence::Overlapping | Sequence::Crossed => {
+                choose_next_start(script, episode, 3 * script.setup.timeout_ms + 1000)
+            }
             Sequence::Quick => choose_next_start(script, episode, 5000),
             Sequence::Orderly => script.start_after_all(1000),
         }

@@ -113,7 +113,8 @@ pub(super) fn add_node(script: &mut Script<'_, '_>) {
 pub(super) fn add_first_replicas(script: &mut Script<'_, '_>) {
     let nodes: Vec<String> = (1..=script.setup.extra).map(|number| format!("e{number}")).collect();
     for node in &nodes {
-        script.command(node, "CLUSTER MEET ip-of:n1 port-of:n1");
+        let first = script.setup.name(0, 0);
+        script.command(node, &format!("CLUSTER MEET ip-of:{first} port-of:{first}"));
     }
     script.wait(4000);
     let last_before_death = script.dice.pick(&["e1", "e1", "e2"]);
@@ -135,7 +136,10 @@ pub(super) fn remove_node(script: &mut Script<'_, '_>) {
     let node = script.replica();
     let member = script.peer_of(&node);
     match script.dice.between(0, 3) {
-        0 => script.redis_cli(&format!("--cluster del-node {member}:6379 {{id-of:{node}}}")),
+        0 => {
+            let port = script.setup.port(&member);
+            script.redis_cli(&format!("--cluster del-node {member}:{port} {{id-of:{node}}}"));
+        }
         1 => script.command(&member, &format!("CLUSTER FORGET id-of:{node}")),
         2 => script.command("all", &format!("CLUSTER FORGET id-of:{node}")),
         _ => {

@@ -101,8 +101,8 @@ pub(super) fn split_brain(script: &mut Script<'_, '_>) {
     let master = script.master_of(0);
     let replica = script.busy_replica();
     let length_ms = script.dice.between(1000, 3000);
-    let nodes = (1..=script.setup.members()).map(|number| format!("n{number}"));
-    let others: Vec<String> = nodes.filter(|node| *node != master).collect();
+    let others: Vec<String> =
+        script.setup.member_names.iter().filter(|node| **node != master).cloned().collect();
     script.add_for(partition(vec![host(&master)], group(&others)), length_ms);
     script.command(&replica, "CLUSTER FAILOVER FORCE");
     script.wait(300);

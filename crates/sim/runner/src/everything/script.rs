@@ -2,7 +2,7 @@
 
 use rcsim_scenario::{
     Action, Aim, Awaited, Entry, Expectation, MessageAim, Origin, Predecessor, ReplyPattern, RestartChange,
-    Rollout, RunEnd, Scenario, Span, Target, When,
+    Rollout, RunEnd, Scenario, Span, Target, When, shell_quoted,
 };
 
 use super::actions::{cli, command, event, failover_recipients, host, list, pause, restart};
@@ -19,6 +19,14 @@ pub(super) struct Roles {
     pub(super) master_positions: Vec<u64>,
     /// The nodes that a planned failover has promoted.
     pub(super) promoted: Vec<String>,
+}
+
+/// A point of the timeline from which entries can branch off.
+pub(super) struct Fork {
+    id: String,
+    now_ms: u64,
+    /// The index of the next entry.
+    pub(super) first_entry: usize,
 }
 
 /// The timeline under construction.
@@ -39,6 +47,8 @@ pub(super) struct Script<'a, 'd> {
     end_ms: u64,
     /// The actions that take back what single commands have changed.
     repairs: Vec<Action>,
+    /// The last entry of each branch.
+    branch_ends: Vec<Predecessor>,
     /// The origin of the next entries.
     pub(super) origin: Origin,
 }
@@ -62,6 +72,7 @@ impl<'a, 'd> Script<'a, 'd> {
             earliest_ms: 0,
             end_ms: 0,
             repairs: Vec::new(),
+            branch_ends: Vec::new(),
             origin: Origin::Nemesis,
         }
     }
@@ -110,6 +121,17 @@ impl<'a, 'd> Script<'a, 'd> {
         }
     }
 
+    pub(super) fn repair_count(&self) -> usize {
+        self.repairs.len()
+    }
+
+    /// Adds the newer repairs now. They are sent at the end too, because a node may miss them.
+    pub(super) fn send_repairs_since(&mut self, count: usize) {
+        for index in count..self.repairs.len() {
+            self.add(self.repairs[index].clone());
+        }
+    }
+
     /// Adds the repairs, once all entries so far have ended and a shutdown has had time to save.
     pub(super) fn send_repairs(&mut self) {
         let is_lasting = |entry: &&Entry| {
@@ -117,7 +139,8 @@ impl<'a, 'd> Script<'a, 'd> {
         };
         let ends =
             self.scenario.timeline.iter().filter(is_lasting).map(|entry| Predecessor::end_of(&entry.id));
-        self.next = after_all(ends.chain(self.last_start()).collect());
+        self.next =
+            after_all(ends.chain(self.branch_ends.iter().cloned()).chain(self.last_start()).collect());
         self.now_ms = self.now_ms.max(self.end_ms);
         self.wait(1000);
         self.mark();
@@ -239,6 +262,11 @@ impl<'a, 'd> Script<'a, 'd> {
         self.add(Action::Check(if self.setup.is_standard { expectations } else { Vec::new() }));
     }
 
+    /// Checks expectations now, whatever the user has set.
+    pub(super) fn demand(&mut self, expectations: Vec<Expectation>) {
+        self.add(Action::Check(expectations));
+    }
+
     /// Adds an entry that does nothing, from which a wait can begin.
     pub(super) fn mark(&mut self) {
         self.check(Vec::new());
@@ -255,13 +283,18 @@ impl<'a, 'd> Script<'a, 'd> {
 
     /// Runs redis-cli at a terminal of its own, so that it does not wait for earlier programs.
     pub(super) fn redis_cli(&mut self, arguments: &str) {
-        self.add(cli(format!("op{}", self.count + 1), arguments, Vec::new()));
+        let login =
+            self.setup.password.as_ref().map(|it| format!("--no-auth-warning -a {} ", shell_quoted(it)));
+        self.add(cli(format!("op{}", self.count + 1), &(login.unwrap_or_default() + arguments), Vec::new()));
     }
 
-    /// Runs a shell script at a terminal of its own.
-    pub(super) fn shell(&mut self, source: &str) {
-        let script = rcsim_scenario::Script::new(source).expect("episodes write valid scripts");
-        self.add_program(|terminal| Action::Script { script, terminal, exit: None, prints: Vec::new() });
+    /// Runs a shell script at a terminal of its own, and returns the id of the entry.
+    pub(super) fn shell(&mut self, source: &str) -> String {
+        let login =
+            self.setup.password.as_ref().map(|it| format!("export REDISCLI_AUTH={}; ", shell_quoted(it)));
+        let script = rcsim_scenario::Script::new(&(login.unwrap_or_default() + source));
+        let script = script.expect("episodes write valid scripts");
+        self.add_program(|terminal| Action::Script { script, terminal, exit: None, prints: Vec::new() })
     }
 
     /// Adds the action for a new terminal's name, and returns the id of the entry.
@@ -299,7 +332,9 @@ impl<'a, 'd> Script<'a, 'd> {
     pub(super) fn start_at_event(&mut self, name: &str) {
         if self.last_id.is_some() {
             let delay_us = if self.dice.one_in(2) { self.dice.on_log_scale(50, 200_000) } else { 0 };
-            self.follow_last(event(name, None, None), None, Span::from_micros(delay_us));
+            // The rest of a crossed plan follows this entry, so it cannot wait for ever.
+            let limit = (self.setup.theme.sequence == Sequence::Crossed).then(|| ms(self.pace_ms()));
+            self.follow_last(event(name, None, None), limit, Span::from_micros(delay_us));
             self.now_ms += self.pace_ms();
         }
     }
@@ -312,9 +347,73 @@ impl<'a, 'd> Script<'a, 'd> {
         }
     }
 
+    /// Starts the next entry only when a trigger fires after the last entry. The plan leaves this much time for that.
+    pub(super) fn start_only_when(&mut self, trigger: Awaited, expected_ms: u64) {
+        self.follow_last(trigger, None, Span::ZERO);
+        self.now_ms += expected_ms;
+    }
+
+    /// Leaves this much more time in the plan, for waits without a limit.
+    pub(super) fn allow_for(&mut self, length_ms: u64) {
+        self.now_ms += length_ms;
+    }
+
+    /// Adds an entry that does nothing, and that the next one follows. Entries can [branch off](Script::beside) there.
+    pub(super) fn fork(&mut self) -> Fork {
+        self.mark();
+        self.follow_last(Awaited::Nothing, None, Span::ZERO);
+        let id = self.last_id.clone().expect("it has just been added");
+        Fork { id, now_ms: self.now_ms, first_entry: self.timeline_length() }
+    }
+
+    /// Adds entries that follow a fork, and that the later ones do not wait for.
+    pub(super) fn beside(&mut self, fork: &Fork, add: &dyn Fn(&mut Script<'_, '_>)) {
+        let main = (self.next.clone(), self.last_id.replace(fork.id.clone()), self.now_ms);
+        self.follow_last(Awaited::Nothing, None, Span::ZERO);
+        self.now_ms = fork.now_ms;
+        add(self);
+        let last = self.last_start();
+        self.branch_ends.extend(last);
+        (self.next, self.last_id, self.now_ms) = main;
+    }
+
+    /// Delays one of the later commands since a fork, and all that follow it.
+    pub(super) fn hold_open(&mut self, fork: &Fork, length_ms: u64) {
+        let later = self.commands_since(fork.first_entry + 1);
+        if later.is_empty() {
+            return;
+        }
+        if let When::Following { after, .. } = &mut self.scenario.timeline[self.dice.pick(&later)].when {
+            *after = after.saturating_add(ms(length_ms));
+            self.now_ms += length_ms;
+            self.end_ms += length_ms;
+        }
+    }
+
+    /// An estimate of the time from a fork to the end of all entries so far, in ms.
+    pub(super) fn length_since_ms(&self, fork: &Fork) -> u64 {
+        self.end_ms.max(self.now_ms) - fork.now_ms
+    }
+
+    /// The nodes that the entries since a fork have named.
+    pub(super) fn nodes_named_since(&self, fork: &Fork) -> Vec<String> {
+        let entries = &self.scenario.timeline[fork.first_entry..];
+        let mut nodes = self.setup.node_names();
+        nodes.retain(|node| entries.iter().any(|entry| names(&entry.action, node)));
+        nodes
+    }
+
+    /// The scenario so far.
+    pub(super) fn scenario(&self) -> &Scenario {
+        &self.scenario
+    }
+
     /// The time in which the part of the server that is tested reacts, in ms.
     fn pace_ms(&self) -> u64 {
-        if self.setup.theme.sequence == Sequence::Overlapping { self.setup.timeout_ms } else { 1000 }
+        match self.setup.theme.sequence {
+            Sequence::Overlapping | Sequence::Crossed => self.setup.timeout_ms,
+            Sequence::Quick | Sequence::Orderly => 1000,
+        }
     }
 
     /// The length of a fault, in ms: too short to be noticed, about the node timeout, or long enough for a failover.
@@ -382,7 +481,7 @@ impl<'a, 'd> Script<'a, 'd> {
 
     /// Any node of the cluster.
     pub(super) fn member(&mut self) -> String {
-        format!("n{}", self.dice.between(1, self.setup.members()))
+        self.dice.pick(&self.setup.member_names)
     }
 
     /// Any node, also one that was empty at first. Often it is one that the last two entries have named, because
@@ -399,8 +498,7 @@ impl<'a, 'd> Script<'a, 'd> {
 
     /// A node of the cluster with another name than `node`.
     pub(super) fn peer_of(&mut self, node: &str) -> String {
-        let names = (1..=self.setup.members()).map(|number| format!("n{number}"));
-        self.dice.pick(&names.filter(|name| name != node).collect::<Vec<_>>())
+        self.dice.pick(&Vec::from_iter(self.setup.member_names.iter().filter(|name| *name != node))).clone()
     }
 
     /// Ends the timeline here. Its `until` lets every wait reach its limit, which a correct cluster never needs.

@@ -11,9 +11,10 @@ use super::ORDERLY_EXPECTATIONS;
 use super::atomic_moves::Dialect;
 use super::busy_slots::BusySlots;
 use super::dice::{Dice, ms};
+use super::given_cluster::{self, GivenCluster};
 use super::steering::Steering;
 use super::themes::{ATOMIC_THEMES, BINARY_EMPHASIS, BINARY_SHIFTS, Sequence, THEMES, Theme};
-use super::tunables;
+use super::{features, tunables};
 
 /// Settings, how rarely each is changed (once in so many scenarios), and its values.
 const SETTINGS: &[(&str, u32, &[&str])] = &[
@@ -38,9 +39,16 @@ const AOF_SETTINGS: &[(&str, u32, &[&str])] = &[
 /// The facts about the cluster that episodes need.
 pub(super) struct Setup {
     pub(super) theme: &'static Theme,
+    /// The shards that episodes choose from.
     pub(super) masters: u64,
-    /// Replicas of each master.
+    /// Each of them has at least this many replicas.
     pub(super) replicas: u64,
+    /// The nodes of those shards at the start, each with its master first.
+    pub(super) shards: Vec<Vec<String>>,
+    /// All masters and replicas.
+    pub(super) member_names: Vec<String>,
+    /// The user's cluster, if the plan is for one.
+    pub(super) given: Option<GivenCluster>,
     /// Empty nodes beside the cluster.
     pub(super) extra: u64,
     /// `cluster-node-timeout`, in ms.
@@ -52,20 +60,22 @@ pub(super) struct Setup {
     /// The version of all nodes, unless `versions` has some.
     pub(super) version: Version,
     /// The release of the server binaries, if the plan is for binaries.
-    binary_release: Option<Release>,
+    pub(super) binary_release: Option<Release>,
     pub(super) steering: Steering,
     /// The names of the settings that the user has chosen.
-    given_settings: Vec<String>,
-    /// The drawn settings.
-    settings: Vec<(String, String)>,
+    pub(super) given_settings: Vec<String>,
+    /// The settings of all nodes at the start, apart from those that the user has chosen for a drawn cluster.
+    pub(super) settings: Vec<(String, String)>,
     /// A replica that follows the master of another shard than its name suggests, and that master.
-    moved_replica: Option<(String, String)>,
+    pub(super) moved_replica: Option<(String, String)>,
     pub(super) busy: BusySlots,
     /// The first replicas of the shard that owns the busy slots.
     pub(super) busy_replicas: Vec<String>,
     pub(super) clients: Vec<String>,
     /// Keys of each client.
     pub(super) keys: u64,
+    /// The nodes' `requirepass`, if they have one.
+    pub(super) password: Option<String>,
     /// The versions that a restarted node may get; if empty, it keeps its version.
     pub(super) versions: Vec<Version>,
     /// The commands for atomic slot migration, if all nodes have the same ones.
@@ -73,13 +83,16 @@ pub(super) struct Setup {
 }
 
 impl Setup {
-    /// Draws the setup, and returns it with its scenario, which has no timeline yet.
+    /// Draws the setup, or takes that of a given cluster, and returns it with its scenario, which has no timeline yet.
     pub(super) fn draw(
         template: &Scenario,
         theme: Option<&'static Theme>,
         binary_release: Option<Release>,
         dice: &mut Dice<'_>,
     ) -> (Setup, Scenario) {
+        if template.gives_cluster() {
+            return given_cluster::take(template, binary_release, dice);
+        }
         let mut setup = Setup::draw_shape(template, theme, binary_release, dice);
         if setup.is_formed {
             setup.busy = BusySlots::draw(dice, setup.is_irregular() && setup.masters > 1);
@@ -111,10 +124,15 @@ impl Setup {
         let theme = theme.unwrap_or_else(|| dice.pick_weighted(&themes));
         let drawn_timeout_ms = dice.pick(theme.timeouts_ms);
         let (masters, replicas) = dice.pick(theme.shapes);
+        let name = |index: u64| format!("n{}", index + 1);
+        let shard = |shard| Vec::from_iter((0..=replicas).map(|position| name(shard + position * masters)));
         Setup {
             theme,
             masters,
             replicas,
+            shards: (0..masters).map(shard).collect(),
+            member_names: (0..masters * (1 + replicas)).map(name).collect(),
+            given: None,
             extra: dice.pick(theme.extra),
             timeout_ms: given_timeout.and_then(|(_, value)| value.parse().ok()).unwrap_or(drawn_timeout_ms),
             is_formed: theme.sequence != Sequence::Overlapping || !dice.one_in(12),
@@ -129,6 +147,7 @@ impl Setup {
             busy_replicas: Vec::new(),
             clients: (1..=dice.pick(theme.clients)).map(|number| format!("c{number}")).collect(),
             keys: dice.pick(&[2, 4, 8]),
+            password: password_of(template),
             versions,
             atomic_dialect,
         }
@@ -149,22 +168,12 @@ impl Setup {
             ..Cluster::default()
         };
         let mut scenario = Scenario {
-            name: format!("{}: {}", template.name, self.theme.name),
             cluster,
             clients: (0..self.clients.len()).map(|index| self.draw_client(index, dice)).collect(),
             network: NetworkSpec::default(),
             disk: DiskSpec::default(),
             process: ProcessSpec::default(),
-            timeline: Vec::new(),
-            nemesis: None,
-            expect: Vec::new(),
-            data: None,
-            hosts: Vec::new(),
-            request_faults: None,
-            end: None,
-            included_bugs: Vec::new(),
-            exercise: None,
-            ..template.clone()
+            ..self.blank_plan(template)
         };
         if self.theme.sequence != Sequence::Orderly {
             self.draw_devices(&mut scenario, dice);
@@ -173,6 +182,9 @@ impl Setup {
             scenario.expect = ORDERLY_EXPECTATIONS.to_vec();
         }
         (self.theme.adapt)(&mut scenario, dice);
+        if self.theme.sequence == Sequence::Crossed {
+            features::add_to_cluster(self, &mut scenario, dice);
+        }
         // A lone replica cannot get another master while it loads.
         let is_pair = (self.masters, self.replicas) == (1, 1);
         if self.theme.loads_slowly && (is_pair || !self.steering.avoids("nested-sync")) {
@@ -183,6 +195,22 @@ impl Setup {
             scenario.process.load_per_key = ProcessSpec::default().load_per_key;
         }
         scenario
+    }
+
+    /// The template without what only a template has.
+    pub(super) fn blank_plan(&self, template: &Scenario) -> Scenario {
+        Scenario {
+            name: format!("{}: {}", template.name, self.theme.name),
+            timeline: Vec::new(),
+            nemesis: None,
+            hosts: Vec::new(),
+            request_faults: None,
+            end: None,
+            included_bugs: Vec::new(),
+            exercise: None,
+            states_cluster: false,
+            ..template.clone()
+        }
     }
 
     pub(super) fn has_binaries(&self) -> bool {
@@ -223,13 +251,12 @@ impl Setup {
 
     /// The number of masters and replicas.
     pub(super) fn members(&self) -> u64 {
-        self.masters * (1 + self.replicas)
+        self.member_names.len() as u64
     }
 
     /// The names of the members and of the empty nodes.
     pub(super) fn node_names(&self) -> Vec<String> {
-        let members = (1..=self.members()).map(|number| format!("n{number}"));
-        members.chain((1..=self.extra).map(|number| format!("e{number}"))).collect()
+        self.member_names.iter().cloned().chain((1..=self.extra).map(|number| format!("e{number}"))).collect()
     }
 
     /// The time in which every node gets a direct heartbeat from every other, in ms.
@@ -239,7 +266,17 @@ impl Setup {
 
     /// The name of a node by its first role: position 0 of a shard is its master.
     pub(super) fn name(&self, shard: u64, position: u64) -> String {
-        format!("n{}", 1 + shard + position * self.masters)
+        self.shards[shard as usize][position as usize].clone()
+    }
+
+    /// Whether a plain MIGRATE of the drawn clients' keys moves a busy slot. Crossed plans put other keys there too.
+    pub(super) fn names_all_keys(&self) -> bool {
+        self.theme.sequence != Sequence::Crossed && self.password.is_none()
+    }
+
+    /// The client port of a node.
+    pub(super) fn port(&self, node: &str) -> &str {
+        self.given.as_ref().and_then(|given| given.setting_of(node, "port")).unwrap_or("6379")
     }
 
     /// Whether the nodes may differ from each other.
@@ -288,11 +325,9 @@ impl Setup {
                 set(name, dice.pick(values));
             }
         }
-        if self.has_binaries() {
-            let varies_methods = self.theme.is_shift || self.theme.sequence != Sequence::Orderly;
-            for (name, value) in tunables::draw_initial(self, dice, varies_methods) {
-                overwrite(&mut settings, name, value);
-            }
+        let varies_methods = self.theme.is_shift || self.theme.sequence != Sequence::Orderly;
+        for (name, value) in tunables::draw_initial(self, dice, varies_methods) {
+            overwrite(&mut settings, name, value);
         }
         settings
     }
@@ -326,7 +361,7 @@ impl Setup {
         nodes
     }
 
-    fn draw_client(&self, index: usize, dice: &mut Dice<'_>) -> ClientSpec {
+    pub(super) fn draw_client(&self, index: usize, dice: &mut Dice<'_>) -> ClientSpec {
         let keys = self.keys as u32;
         let mut client = ClientSpec {
             workload: dice.pick(self.theme.workloads),
@@ -339,12 +374,13 @@ impl Setup {
             life: ms(dice.on_log_scale(200, 8000)),
             // The drawn operator names each key that it migrates. Overlapping writes would add spare keys, which it leaves behind.
             pacing: Pacing::Paced,
+            password: self.password.clone(),
             ..ClientSpec::named(&self.clients[index])
         };
         if dice.one_in(6) {
             (client.keys, client.group) = (4 * keys, 2);
         } else {
-            (client.prefix, client.group) = (Some(self.busy.prefix(index).to_owned()), keys);
+            (client.prefix, client.group) = (Some(self.busy.prefix(index)), keys);
         }
         // The first client tends to stay with its master in a partition, and the second with the majority.
         if dice.one_in(4) == (index > 0) {
@@ -372,6 +408,12 @@ impl Setup {
             scenario.disk.fsync = Distribution::Uniform(ms(1), ms(dice.on_log_scale(4, 64)));
         }
     }
+}
+
+/// The `requirepass` that the user has set for all nodes.
+pub(super) fn password_of(template: &Scenario) -> Option<String> {
+    let (_, password) = template.cluster.settings.iter().rfind(|(name, _)| name == "requirepass")?;
+    (!password.is_empty()).then(|| password.clone())
 }
 
 /// Gives a setting this value, and moves it to the end of the list.

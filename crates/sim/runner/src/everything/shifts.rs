@@ -128,7 +128,7 @@ pub(super) fn troubled_syncs(script: &mut Script<'_, '_>) {
 }
 
 /// Breaks replication links, mostly so that the backlog does not suffice, or changes roles.
-fn cause_sync(script: &mut Script<'_, '_>, keys: u64) {
+pub(super) fn cause_sync(script: &mut Script<'_, '_>, keys: u64) {
     let master = script.setup.busy.master();
     match script.dice.between(0, 7) {
         0 => admin::fail_over(script),

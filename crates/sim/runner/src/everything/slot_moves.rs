@@ -12,6 +12,20 @@ struct Move {
     target_shard: u64,
 }
 
+/// One step of a slot move.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Step {
+    Import,
+    Export,
+    SomeKeys,
+    AllKeys,
+    TellTarget,
+    TellSource,
+}
+
+const STEPS: [Step; 6] =
+    [Step::Import, Step::Export, Step::SomeKeys, Step::AllKeys, Step::TellTarget, Step::TellSource];
+
 impl Move {
     fn draw(script: &mut Script<'_, '_>) -> Move {
         let slot = script.dice.pick(&[0, 0, 1]);
@@ -25,23 +39,47 @@ impl Move {
         }
     }
 
-    /// The commands of the move, each with its node. The keys move in two halves.
-    fn steps(&self, setup: &Setup) -> [(&str, String); 6] {
-        let slot = setup.busy.number(self.slot);
+    fn take(&self, step: Step, script: &mut Script<'_, '_>) {
+        let slot = script.setup.busy.number(self.slot);
         let Move { source, target, .. } = self;
-        let keys: Vec<String> = (0..setup.keys).map(|key| setup.busy.key(self.slot, key)).collect();
+        match step {
+            Step::Import => {
+                script.command(target, &format!("CLUSTER SETSLOT {slot} IMPORTING id-of:{source}"))
+            }
+            Step::Export => {
+                script.command(source, &format!("CLUSTER SETSLOT {slot} MIGRATING id-of:{target}"))
+            }
+            Step::SomeKeys | Step::AllKeys if script.setup.names_all_keys() => {
+                self.migrate_by_name(step, script)
+            }
+            Step::SomeKeys | Step::AllKeys => self.migrate_listed_keys(step, script),
+            Step::TellTarget => script.command(target, &self.assignment(script.setup)),
+            Step::TellSource => script.command(source, &self.assignment(script.setup)),
+        }
+    }
+
+    fn migrate_by_name(&self, step: Step, script: &mut Script<'_, '_>) {
+        let Move { source, target, .. } = self;
+        let count = if step == Step::AllKeys { script.setup.keys } else { script.setup.keys / 2 };
+        let keys = Vec::from_iter((0..count).map(|key| script.setup.busy.key(self.slot, key))).join(" ");
         // The two spaces enclose the empty key name that KEYS requires.
-        let migrate = |keys: &[String]| {
-            format!("MIGRATE ip-of:{target} port-of:{target}  0 1000 KEYS {}", keys.join(" "))
-        };
-        [
-            (target, format!("CLUSTER SETSLOT {slot} IMPORTING id-of:{source}")),
-            (source, format!("CLUSTER SETSLOT {slot} MIGRATING id-of:{target}")),
-            (source, migrate(&keys[..keys.len() / 2])),
-            (source, migrate(&keys)),
-            (target, self.assignment(setup)),
-            (source, self.assignment(setup)),
-        ]
+        script.command(source, &format!("MIGRATE ip-of:{target} port-of:{target}  0 1000 KEYS {keys}"));
+    }
+
+    /// Asks the source for the keys, in a limited number of rounds.
+    fn migrate_listed_keys(&self, step: Step, script: &mut Script<'_, '_>) {
+        let Move { source, target, .. } = self;
+        let slot = script.setup.busy.number(self.slot);
+        let (rounds, count) = if step == Step::AllKeys { ("1 2 3 4 5 6 7 8", 10_000) } else { ("1", 1) };
+        let cli = format!("timeout 5 redis-cli -h {source} -p {}", script.setup.port(source));
+        let port = script.setup.port(target);
+        let login = if script.setup.password.is_some() { r#"AUTH "$REDISCLI_AUTH" "# } else { "" };
+        let id = script.shell(&format!(
+            "ip=$(getent hosts {target} | cut -d ' ' -f 1); for round in {rounds}; do \
+             keys=$({cli} CLUSTER GETKEYSINSLOT {slot} {count}); test -n \"$keys\" || break; \
+             test \"$({cli} MIGRATE $ip {port} '' 0 3000 {login}KEYS $keys)\" = OK || break; done"
+        ));
+        script.start_after_end_of(&id, 1000);
     }
 
     fn assignment(&self, setup: &Setup) -> String {
@@ -66,11 +104,11 @@ pub(super) fn by_hand(script: &mut Script<'_, '_>) {
 
 fn move_in_steps(script: &mut Script<'_, '_>, skipped: Option<usize>) {
     let planned = Move::draw(script);
-    for (index, (node, line)) in planned.steps(script.setup).iter().enumerate() {
+    for (index, step) in STEPS.into_iter().enumerate() {
         if Some(index) != skipped {
             let pause_ms = script.dice.on_log_scale(20, 1000);
             script.wait(pause_ms);
-            script.command(node, line);
+            planned.take(step, script);
         }
     }
     planned.note_done(script);
@@ -79,11 +117,12 @@ fn move_in_steps(script: &mut Script<'_, '_>, skipped: Option<usize>) {
 pub(super) fn with_redis_cli(script: &mut Script<'_, '_>) {
     let planned = Move::draw(script);
     let Move { source, target, .. } = &planned;
+    let port = script.setup.port(source);
     if script.dice.one_in(5) {
-        return script.redis_cli(&format!("--cluster fix {source}:6379 --cluster-yes"));
+        return script.redis_cli(&format!("--cluster fix {source}:{port} --cluster-yes"));
     }
     script.redis_cli(&format!(
-        "--cluster reshard {source}:6379 --cluster-from {{id-of:{source}}} --cluster-to {{id-of:{target}}} \
+        "--cluster reshard {source}:{port} --cluster-from {{id-of:{source}}} --cluster-to {{id-of:{target}}} \
          --cluster-slots 2 --cluster-yes"
     ));
     if script.setup.busy.are_lowest_of_owner() {
@@ -97,9 +136,8 @@ pub(super) fn drain(script: &mut Script<'_, '_>) {
     for slot in [0, 1] {
         let planned =
             Move { slot, source: planned.source.clone(), target: planned.target.clone(), ..planned };
-        let [import, _, _, migrate, to_target, to_source] = planned.steps(script.setup);
-        for (node, line) in [import, migrate, to_source, to_target] {
-            script.command(node, &line);
+        for step in [Step::Import, Step::AllKeys, Step::TellSource, Step::TellTarget] {
+            planned.take(step, script);
             script.wait(20);
         }
         planned.note_done(script);

@@ -56,6 +56,8 @@ pub(super) enum Sequence {
     Quick,
     /// Each waits for the end of the one before, so clients must notice nothing.
     Orderly,
+    /// A procedure is held open, and its own nodes are hit meanwhile. An examination follows.
+    Crossed,
 }
 
 const FAILOVERS: Theme = Theme {
@@ -408,6 +410,22 @@ const MIXED: Theme = Theme {
     ..FAILOVERS
 };
 
+/// It takes its episodes from the other themes, and is the only one for a given cluster.
+pub(super) const CROSSED: Theme = Theme {
+    name: "crossed procedures",
+    shapes: &[(3, 1), (3, 1), (3, 1), (3, 1), (4, 1), (4, 0), (3, 0), (1, 1), (1, 2), (2, 1)],
+    extra: &[0, 0, 0, 1, 2],
+    timeouts_ms: &[1000, 1000, 2000],
+    clients: &[2, 2, 1],
+    uneven_rarity: 2,
+    aof_rarity: 2,
+    episodes: &[],
+    sequence: Sequence::Crossed,
+    rates: &[3, 5, 10],
+    slow_disk_rarity: 2,
+    ..FAILOVERS
+};
+
 /// With fewer than three masters there is no automatic failover, and a run is cheap.
 const SYNC_SHIFT: Theme = Theme {
     name: "troubled syncs",
@@ -484,6 +502,7 @@ pub(super) const ATOMIC_THEMES: &[(usize, &Theme)] = &[(5, &ATOMIC_MOVES), (1, &
 
 /// The themes of all versions, with their weights. Those with cheap runs have the most.
 pub(super) const THEMES: &[(usize, &Theme)] = &[
+    (20, &CROSSED),
     (3, &FAILOVERS),
     (3, &EPOCHS),
     (2, &REPLICATION),

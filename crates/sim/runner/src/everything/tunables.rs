@@ -1,4 +1,4 @@
-//! The settings of cluster, replication and persistence that a plan for binaries varies: at the start, and by CONFIG SET.
+//! The settings of cluster, replication and persistence that a plan varies: at the start, and by CONFIG SET.
 
 use rcsim_protocol::Settings;
 use rcsim_protocol::settings::{Changeable, Releases};

@@ -30,7 +30,7 @@ impl Expectations {
         for item in self.items.iter_mut().filter(|item| matches!(item.answer, Some(Answer::Missed(..)))) {
             item.known_cause = explain(item.dependence.take(), item.missed_ns(now_ns));
         }
-        for reply in self.replies.iter_mut().filter(|reply| reply.verdict.is_err()) {
+        for reply in self.replies.iter_mut().filter(|it| it.verdict.is_err() && it.known_cause.is_none()) {
             reply.known_cause = explain(reply.dependence.take(), reply.ended_ns);
         }
     }

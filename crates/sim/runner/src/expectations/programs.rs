@@ -2,7 +2,7 @@
 
 use rcsim_observe::Shortfall;
 use rcsim_observe::summary::ProgramRun;
-use rcsim_scenario::{ActionKind, ProgramSpec};
+use rcsim_scenario::{ActionKind, Awaited, Entry, ProgramSpec, When};
 use rcsim_world::World;
 
 use super::drawn::dependence_of_program;
@@ -13,6 +13,13 @@ use super::{Judged, Progress};
 const LINES_QUOTED: usize = 5;
 /// The length of a quoted line, in characters.
 const LONGEST_QUOTE: usize = 200;
+
+/// Whether a drawn entry begins only in some state of the cluster. The invariants judge whether it had to reach that state.
+fn awaits_health(entry: &Entry) -> bool {
+    let is_conditional =
+        matches!(entry.when, When::Following { awaits: Awaited::States { .. }, within: None, .. });
+    is_conditional && entry.origin.is_drawn()
+}
 
 /// Evaluates these expectations for every redis-cli and script of the timeline.
 pub(super) fn judge(world: &World, now_ns: u64) -> Vec<Judged> {
@@ -26,6 +33,8 @@ pub(super) fn judge(world: &World, now_ns: u64) -> Vec<Judged> {
             judged.push(Judged {
                 shortfall: Some(shortfall),
                 progress: Progress::Unstarted,
+                known_cause: awaits_health(entry)
+                    .then(|| "the cluster did not become healthy again".to_owned()),
                 ..Judged::new(
                     &entry.id,
                     format!("{} runs", entry.id),

@@ -200,6 +200,12 @@ impl ClientSpec {
         self.wait_aof.map(|WaitAof { replicas, timeout }| Wait { replicas, timeout }).or(self.wait)
     }
 
+    /// The hash tags of its keys, in order. A key without braces is its own tag.
+    pub fn hash_tags(&self) -> impl Iterator<Item = String> {
+        let prefix = self.prefix.as_ref().unwrap_or(&self.name);
+        (0..self.keys.div_ceil(self.group.max(1))).map(move |number| format!("{prefix}:{number}"))
+    }
+
     /// The most operations in flight at once; `None` if there is no limit.
     pub fn most_in_flight(&self) -> Option<u32> {
         let keeps_its_rate = self.pacing == Pacing::Steady && self.think == Span::ZERO;

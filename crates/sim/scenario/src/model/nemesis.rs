@@ -146,7 +146,7 @@ const EVERYTHING: &str = "everything";
 
 const EVERYTHING_WORD: ValueKind = ValueKind::Word(&[(
     EVERYTHING,
-    "each seed generates a whole scenario, with its own nodes, settings, clients, faults and operator commands",
+    "each seed generates faults and operator commands of all kinds, and also nodes and clients unless the scenario describes them",
 )]);
 
 const fn weight(name: &'static str, doc: &'static str) -> Key {

@@ -28,7 +28,7 @@ const TITLE: &str = "# rcsim: title: ";
 pub const NODE_VARIABLE: &str = "RCSIM_NODE";
 
 /// A text as one word of a shell.
-pub(crate) fn shell_quoted(text: &str) -> String {
+pub fn shell_quoted(text: &str) -> String {
     format!("'{}'", text.replace('\'', r"'\''"))
 }
 

@@ -3,15 +3,24 @@
 use super::Reading;
 use crate::code;
 use crate::limits::MOST_DRAWS;
-use crate::model::{FaultUnit, Nemesis, Scenario, Span, Target};
+use crate::model::{FaultUnit, MemberRole, Nemesis, Scenario, Span, Target};
 use crate::source::TreeNode;
 
-/// The keys that the nemesis `everything` draws: of the scenario itself, and of two of its objects.
-const DRAWN_KEYS: [(Option<&str>, &[&str]); 3] = [
+/// Keys of the scenario itself, or of one of its objects.
+type Keys = [(Option<&'static str>, &'static [&'static str]); 2];
+
+/// The keys that the nemesis `everything` always draws.
+const DRAWN_KEYS: Keys = [
+    (None, &["timeline", "lesson", "log", "until"]),
     (
-        None,
-        &["clients", "network", "disk", "process", "data", "timeline", "expect", "lesson", "log", "until"],
+        Some("nemesis"),
+        &["from", "to", "gap", "length", "for-timeout", "at-most-at-once", "keep-majority", "nodes", "unit"],
     ),
+];
+
+/// With one of these keys it searches the given cluster. Without any, it draws them all.
+const CLUSTER_KEYS: Keys = [
+    (None, &["clients", "network", "disk", "process", "data", "expect"]),
     (
         Some("cluster"),
         &[
@@ -26,11 +35,15 @@ const DRAWN_KEYS: [(Option<&str>, &[&str]); 3] = [
             "nodes",
         ],
     ),
-    (
-        Some("nemesis"),
-        &["from", "to", "gap", "length", "for-timeout", "at-most-at-once", "keep-majority", "nodes", "unit"],
-    ),
 ];
+
+/// Those of the keys that a file has, with their values.
+fn present(keys: Keys, root: &TreeNode) -> impl Iterator<Item = (&'static str, &TreeNode)> {
+    keys.into_iter().flat_map(move |(object, keys)| {
+        let node = object.map_or(Some(root), |object| root.get(object));
+        keys.iter().filter_map(move |key| Some((*key, node?.get(key)?)))
+    })
+}
 
 /// A nemesis whose times are all left to rcsim has room for so many of its longest faults.
 const LONGEST_FAULTS: u64 = 3;
@@ -79,20 +92,29 @@ impl Reading<'_> {
         }
     }
 
-    /// Refuses the keys that the nemesis `everything` draws itself, because they would be ignored.
-    pub(super) fn refuse_drawn_keys(&mut self, root: &TreeNode) {
-        for (object, keys) in DRAWN_KEYS {
-            let Some(node) = object.map_or(Some(root), |object| root.get(object)) else { continue };
-            for (key, value) in keys.iter().filter_map(|key| Some((key, node.get(key)?))) {
-                let message = format!(
-                    "\"{key}\" cannot be set, because the nemesis \"everything\" draws it for each seed"
-                );
-                let error =
-                    self.diagnostics.error(code::KEYS_EXCLUDE, value.place, message).at(&value.pointer);
-                error.help(
-                    "remove the key, or give \"faults\" weights, as in { \"crash\": 1, \"partition\": 1 }",
-                );
-            }
+    /// Notes whether the nemesis `everything` gets a cluster, and refuses what it would ignore or cannot search.
+    pub(super) fn complete_everything(&mut self, root: &TreeNode, scenario: &mut Scenario) {
+        const WEIGHTS: &str = "give \"faults\" weights, as in { \"crash\": 1, \"partition\": 1 }";
+        scenario.states_cluster = present(CLUSTER_KEYS, root).next().is_some();
+        for (key, value) in present(DRAWN_KEYS, root) {
+            let message =
+                format!("\"{key}\" cannot be set, because the nemesis \"everything\" draws it for each seed");
+            let error = self.diagnostics.error(code::KEYS_EXCLUDE, value.place, message).at(&value.pointer);
+            error.help(format!("remove the key, or {WEIGHTS}"));
+        }
+        let cluster = &scenario.cluster;
+        let has_slots = |role: &MemberRole| matches!(role, MemberRole::Master(slots) if !slots.is_empty());
+        let members = cluster.members();
+        let is_cluster = members.iter().any(|it| has_slots(&it.role))
+            && members.iter().all(|it| cluster.standalone_role(&it.name).is_none());
+        if let Some(node) = root.get("cluster")
+            && scenario.states_cluster
+            && !is_cluster
+        {
+            let message =
+                "the nemesis \"everything\" needs a formed cluster without standalone servers".to_owned();
+            let error = self.diagnostics.error(code::KEYS_EXCLUDE, node.place, message).at(&node.pointer);
+            error.help(format!("describe the cluster with \"masters\" and \"replicas\", or {WEIGHTS}"));
         }
     }
 

@@ -53,7 +53,7 @@ pub(crate) fn scenario(
         reading.complete_nemesis(node, nemesis, until);
     }
     if root.get("nemesis").and_then(|nemesis| nemesis.get("faults")?.text()).is_some() {
-        reading.refuse_drawn_keys(root);
+        reading.complete_everything(root, &mut scenario);
     }
     if let Some(latency) = root.get("network").and_then(|network| network.get("between-zones")) {
         reading.check_delays(latency);

@@ -465,6 +465,7 @@ fn scenario() -> impl Strategy<Value = Scenario> {
         generated: run.1.is_some(),
         stated_defaults: Vec::new(),
         is_steered: false,
+        states_cluster: false,
         hooks_of_test: None,
         election_hooks: None,
         log: vec![LogMoment {

@@ -323,15 +323,19 @@ impl Faults {
         cx: &mut ClusterContext<'_>,
     ) {
         let words: Vec<String> = argv.iter().map(|argument| expand_argument(argument, cx.io)).collect();
+        let is_drawn = cx.io.plan[run.entry].origin.is_drawn();
         for place in select_target_nodes(who, run, cx) {
             if cx.hosts[place].machine().has_process() {
                 cx.ledger.count_effect(run.entry, "commands", 1);
                 self.console_command_count += 1;
             }
+            // A user writes their own AUTH, and may want to see it missing. A generated operator knows the password.
+            let node = if is_drawn { cx.hosts[place].node() } else { None };
+            let login = node.and_then(|node| crate::probes::login(node.settings()));
             cx.host(place).run_console_command(
                 run.entry as u32,
                 self.console_command_count,
-                None,
+                login,
                 Command::new(&words),
             );
         }

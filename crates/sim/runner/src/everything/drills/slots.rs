@@ -227,7 +227,11 @@ pub(super) fn reassign_empty_slot(script: &mut Script<'_, '_>, model: &mut Model
     let (slot, key) = EMPTY_SLOT;
     let arguments = script.dice.pick(&[format!("SLOTS {slot}"), format!("SLOTSRANGE {slot} {slot}")]);
     demand_ok(script, &owner, &format!("CLUSTER DEL{arguments}"));
-    demand_of_all(script, &model.nodes_except(&owner), &format!("CLUSTER DEL{arguments}"), equals("OK"));
+    let mut others = model.nodes_except(&owner);
+    if script.setup.version.has(Change::ReplicasRefuseSlots) {
+        others.retain(|node| model.shards.iter().any(|shard| shard.master == *node));
+    }
+    demand_of_all(script, &others, &format!("CLUSTER DEL{arguments}"), equals("OK"));
     demand_error(script, &owner, &format!("GET {key}"), "CLUSTERDOWN Hash slot not served");
     match script.setup.requires_full_coverage() {
         true => model.fail_to_write(script, "CLUSTERDOWN"),
