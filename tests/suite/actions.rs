@@ -144,6 +144,10 @@ fn a_plan_from_before_the_key_origin_gets_the_same_origins() {
     let mut origins = Vec::new();
     for seed in 1..=100 {
         let plan = rcsim_runner::plan(&template, seed);
+        // Those are younger than the key.
+        if plan.name.ends_with("crossed procedures") {
+            continue;
+        }
         let mut old: Value = serde_json::from_str(&plan.to_json()).expect("it is JSON");
         for entry in old.get_mut("timeline").and_then(Value::as_array_mut).into_iter().flatten() {
             origins

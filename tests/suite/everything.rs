@@ -163,7 +163,9 @@ fn the_first_seeds_notice_missing_safeguards_of_suspicion_and_adoption_without_b
         [("all-data-proves-life", "S25"), ("reports-expire", "S19"), ("promoted-may-be-orphan", "L8")]
     {
         let scenario = template(&format!(r#"{{ "without": ["{rule}"] }}"#));
-        let is_noticed = (1..=1000).any(|seed| {
+        // Few plans give a cluster its first replicas, and only those can show the last rule.
+        let may_show = |seed: &u64| invariant != "L8" || plan(&scenario, *seed).cluster.extra == 3;
+        let is_noticed = (1..=5000).filter(may_show).take(1000).any(|seed| {
             let findings = run(&scenario, &options(seed)).findings;
             findings.iter().any(|finding| finding.id == invariant && finding.known_as.is_none())
         });
@@ -209,7 +211,7 @@ fn every_drill_is_drawn() {
         .collect();
     assert!(missing.len() >= 40, "{missing:?}");
     let scenario = template("{}");
-    for seed in 1..=800 {
+    for seed in 1..=1600 {
         // Only a drill that did something is followed by checks.
         let timeline = plan(&scenario, seed).timeline;
         let steps = timeline.iter().filter(|entry| entry.action.kind() == ActionKind::Check);

@@ -128,9 +128,7 @@ fn a_cluster_or_a_client_that_never_works_does_not_pass() {
 #[test]
 #[ignore = "slow"]
 fn missing_safeguards_are_found_on_the_given_cluster() {
-    for (rule, invariant) in
-        [("fail-ends", "L5"), ("manual-failover-ends", "L7"), ("failed-writes-are-kept", "S40")]
-    {
+    for (rule, invariant) in [("fail-ends", "L5"), ("manual-failover-ends", "L7")] {
         let given = quick(json!({ "without": [rule], "settings": { "appendonly": "yes" } }));
         let is_found =
             |seed| run(&given, seed).findings.iter().any(|it| it.id == invariant && it.known_as.is_none());
@@ -145,4 +143,26 @@ fn the_strategy_takes_a_builder() {
         strategies::everything(cluster).new_tree(&mut TestRunner::deterministic()).expect("a case").current();
     assert_eq!((case.scenario.cluster.masters, case.scenario.cluster.replicas), (5, 2));
     assert!(!case.scenario.timeline.is_empty());
+}
+
+#[test]
+fn an_aof_that_differs_from_the_memory_is_found_without_a_restart() {
+    let command = |at: &str, node: &str, line: &str| json!({ "at": at, "command": { "node": node, "argv": Vec::from_iter(line.split(' ')) } });
+    let timeline = [
+        command("1s", "n1", "SET b 1"),
+        command("2s", "n2", "CLUSTER SETSLOT 3300 NODE id-of:n2"),
+        command("2s", "n2", "CLUSTER BUMPEPOCH"),
+    ];
+    // Only Redis 7.0 deletes the keys of a lost slot without logging that.
+    for (version, expected) in [("redis-7.0", vec![Some("X-12")]), ("redis-8", vec![])] {
+        let cluster =
+            json!({ "version": version, "settings": { "appendonly": "yes", "cluster-node-timeout": "1s" } });
+        let text =
+            json!({ "name": "x", "data": "none", "until": "5s", "cluster": cluster, "timeline": timeline });
+        let findings = run(&parse(&text.to_string(), "x.json"), 1).findings;
+        assert_eq!(
+            Vec::from_iter(findings.iter().filter(|it| it.id == "S40").map(|it| it.known_as)),
+            expected
+        );
+    }
 }

@@ -200,7 +200,7 @@ impl Origin {
     ) -> Result<(Origin, Ports, Poll), GatewayError> {
         // This nemesis draws the cluster too, whose nodes need ports.
         let scenario =
-            if scenario.draws_everything() { rcsim_runner::plan(scenario, seed) } else { scenario.clone() };
+            if scenario.draws_everything() { plan_to_serve(scenario, seed) } else { scenario.clone() };
         check_reserved_name(&scenario)?;
         let announced_ip = announcement.as_ref().and_then(Announcement::ip);
         check_scenario(&scenario, &Served::at(announced_ip.unwrap_or(first.ip())))?;
@@ -269,4 +269,12 @@ fn terminal_entry(name: &str) -> Entry {
     let line = CommandLine::from_words(&[]);
     let action = Action::Cli { terminal, line, typed: Vec::new(), exit: None, prints: Vec::new() };
     Entry::new(name.to_owned(), When::At(Span::ZERO), action).optional()
+}
+
+/// The plan of a seed without the addresses that it draws for its nodes to announce, because real clients need the gateway's.
+fn plan_to_serve(template: &Scenario, seed: u64) -> Scenario {
+    let mut plan = rcsim_runner::plan(template, seed);
+    let given = &template.cluster.settings;
+    plan.cluster.settings.retain(|setting| !setting.0.contains("-announce-") || given.contains(setting));
+    plan
 }

@@ -72,7 +72,7 @@ fn a_replica_that_its_master_keeps_refusing_does_not_pass() {
 #[test]
 #[ignore = "slow"]
 fn a_drill_does_not_expect_all_views_to_agree_while_the_ends_of_a_move_are_cut_apart() {
-    let search = ["explore", "--seed", "114700736", "--seeds", "1", "--set", "cluster.version=valkey-8.1"];
+    let search = ["explore", "--seed", "91", "--seeds", "1", "--set", "cluster.version=valkey-8.1"];
     let ended = crate::binary::rcsim(&search);
     assert_eq!(ended.code, 0, "{}", ended.stdout);
 
@@ -80,7 +80,7 @@ fn a_drill_does_not_expect_all_views_to_agree_while_the_ends_of_a_move_are_cut_a
     let without_update = ["--without", "stale-claims-are-corrected", "--format", "json"];
     let ended = crate::binary::rcsim(&[&search[..], &without_update].concat());
     assert_eq!(ended.code, 1, "{}", ended.stdout);
-    assert!(ended.stdout.contains("-move-slot on") && ended.stdout.contains("ASK 1 "), "{}", ended.stdout);
+    assert!(ended.stdout.contains("-move-slot on") && ended.stdout.contains("ASK 8192 "), "{}", ended.stdout);
 }
 
 #[test]

@@ -9,7 +9,7 @@ use ref_cast::RefCast;
 
 use crate::cluster::nodes_conf::{FormedFile, FormedLines};
 use crate::data::keyspace::{DatabaseId, Value};
-use crate::data::persistence::Files;
+use crate::data::persistence::{Files, compare_with_aof};
 use crate::node::Node;
 
 /// A node's state for checkers, reports and tests: the [`NodeView`], and the values of keys.
@@ -30,7 +30,7 @@ impl Node {
 impl Observed {
     /// See [`WorldView::compare_with_aof`](rcsim_observe::WorldView::compare_with_aof).
     pub fn compare_with_aof(&self, read_files: &dyn Fn() -> Files) -> Option<AofComparison> {
-        self.0.data.is_aof_at_rest().then(|| self.0.data.compare_with_aof(&read_files()))
+        compare_with_aof(&self.0.data, read_files)
     }
 }
 

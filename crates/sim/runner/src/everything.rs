@@ -11,9 +11,8 @@
 //! | Module | Contents |
 //! |---|---|
 //! | [`dice`], [`themes`] | random values of the usual forms, and the ranges from which scenarios are drawn |
-//! | [`setup`], [`given_cluster`] | nodes, settings, devices and clients: drawn ones, and the user's |
+//! | [`setup`], [`given_cluster`], [`busy_slots`] | a drawn cluster and the user's, and the slots that their clients write to |
 //! | [`crossed`], [`features`], [`examination`] | plans that fit any cluster, what they add to a drawn one, and their end |
-//! | [`busy_slots`] | the slots that clients write to, and the slots of each master |
 //! | [`actions`] | actions and expectations with the defaults of a file |
 //! | [`script`] | the timeline under construction, and the choice of victims |
 //! | [`episodes`] | the table of all episodes, and their sequence |

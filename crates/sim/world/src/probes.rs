@@ -6,10 +6,11 @@ use std::sync::Arc;
 
 use rcsim_engine::{Nanos, Span};
 use rcsim_observe::{Event, Place};
-use rcsim_protocol::{Command, Reply, Settings};
+use rcsim_protocol::{Command, Reply};
 use rcsim_scenario::{LivenessProbe, ProbeCheck};
 
 use crate::event::{ProbeStep, WorldEvent};
+use crate::host::login;
 use crate::io::Io;
 use crate::timeline::ClusterContext;
 
@@ -148,22 +149,6 @@ impl NodeProbe {
 
 fn probe_of(io: &Io) -> LivenessProbe {
     io.scenario.cluster.liveness_probe.expect("only a scenario with a probe has its events")
-}
-
-/// The AUTH for the default user. If that user is off or its password is hashed, the first other user with a known
-/// password is taken.
-pub(crate) fn login(settings: &Settings) -> Option<Command> {
-    let users: Vec<Vec<&str>> = settings.user.0.iter().map(|line| line.split(' ').collect()).collect();
-    let Some(default) = users.iter().find(|rules| rules[0] == "default") else {
-        return (!settings.requirepass.is_empty()).then(|| Command::new(["AUTH", &settings.requirepass]));
-    };
-    if default.contains(&"on") && default.contains(&"nopass") {
-        return None;
-    }
-    std::iter::once(default).chain(&users).filter(|rules| rules.contains(&"on")).find_map(|rules| {
-        let password = rules.iter().rev().find_map(|rule| rule.strip_prefix('>'))?;
-        Some(Command::new(["AUTH", rules[0], password]))
-    })
 }
 
 /// The part of a failing reply that tells why. The reply to AUTH never gets here, so it has no password.

@@ -34,10 +34,14 @@ const MANUAL: &str = "\
 Within **the limit of L1**, each node's record of a running peer agrees with what that peer says about itself: its role, its
 master and the flag `nofailover`. Between simulated nodes of the same version, that also holds for the hostname, the node
 name, the addresses and ports for clients, the availability zone and the replica priority. A record is compared only if its
-node has a link to the peer's present address, and a master only if both nodes know it.";
+node has a link to the peer's present address, and a master only if both nodes know it. Valkey ignores that a peer has
+become a replica of a master with an older config epoch (`outdated-role`).";
 
 #[derive(Clone, Default)]
 pub(crate) struct PeerRecords;
+
+/// The detail of a violation: the peer is a replica, and the node takes it for a master.
+pub(crate) struct RecordedAsMaster;
 
 /// A field in which a record is wrong.
 struct WrongField {
@@ -116,9 +120,15 @@ fn violation(place: Place, home: Place, wrong: WrongField, scene: Scene<'_>) -> 
         let own = scene.running(home).and_then(|node| OwnRecord::of(home, node));
         own.zip(scene.running(place)).is_some_and(|(own, viewer)| own.wrong_field(viewer, scene).is_some())
     };
-    Violation::new(&DESCRIPTION, vec![place, home], text)
-        .in_case(name)
-        .overdue(settling(scene.facts), persists)
+    let violation = Violation::new(&DESCRIPTION, vec![place, home], text).in_case(name);
+    let violation = violation.overdue(settling(scene.facts), persists);
+    let subject = scene.facts.identity(home);
+    let is_replica_at = |at: Place| Some(scene.running(at)?.peer(subject?)?.flags.any(NodeFlags::SLAVE));
+    if (is_replica_at(home), is_replica_at(place)) == (Some(true), Some(false)) {
+        violation.with(RecordedAsMaster)
+    } else {
+        violation
+    }
 }
 
 #[cfg(test)]
@@ -137,6 +147,20 @@ mod tests {
         assert_eq!(known_after(|view| view.follow(node(3), node(2))), [None]);
         assert_eq!(known_after(|view| view.lead(node(3))), [None]);
         assert_eq!(known_after(|view| view.flag(node(3), NodeFlags::NOFAILOVER)), [None]);
+    }
+
+    #[test]
+    fn dv_8_only_valkey_may_ignore_a_role_and_only_one_with_an_older_epoch() {
+        for (version, epoch, broken) in
+            [(Version::Valkey91, 9, 0), (Version::Valkey91, 0, 1), (Version::Redis70, 9, 1)]
+        {
+            let mut bench = CheckBench::of_version(3, 3, version);
+            let view = &mut bench.world.places[1].node;
+            view.lead(node(3));
+            view.set_epoch(node(3), Epoch(epoch));
+            bench.event(1, role_seen(3, None));
+            assert_eq!(bench.broken_after(60 * SECOND, "L14"), broken, "{version} {epoch}");
+        }
     }
 
     #[test]

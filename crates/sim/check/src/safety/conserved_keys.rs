@@ -24,7 +24,13 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     rules: &["DV-24", "DV-58"],
     cost: Cost::PerChange,
     needs: &[Observable::Fact(Fact::Keys)],
-    events: &[EventKind::SlotMigration, EventKind::SlotsMoved],
+    events: &[
+        EventKind::SlotMigration,
+        EventKind::SlotsMoved,
+        EventKind::FaultEnded,
+        EventKind::FullResync,
+        EventKind::PartialResync,
+    ],
     examines: Examines::OwnCount(Subject::Slots),
     scope: Scope::SingleNodes,
     effect: "an atomic slot migration changed keys",
@@ -40,15 +46,21 @@ paused its writes. A target may evict keys while it imports them (`evicted-impor
 
 type SlotDigests = BTreeMap<Slot, DataDigest>;
 
+/// The detail of a violation: the start of an import during which the target had too few good replicas.
+pub(crate) struct UnreplicatedImport(pub(crate) Record);
+
 #[derive(Clone, Default)]
 pub(crate) struct ConservedKeys {
     /// The data of each source when it last paused its writes.
     paused: LiteMap<Place, SlotDigests>,
+    /// The start of each target's last import, and whether the target may have lacked good replicas since.
+    imports: LiteMap<Place, (Record, bool)>,
     compared_slots: u64,
 }
 
 impl Invariant for ConservedKeys {
     fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
+        self.note_imports(record, scene);
         let Some((place, node)) = scene.node_of(record) else { return };
         match record.event {
             Event::SlotMigration { mark: SlotMark::Migrating, stage: SlotMigrationStage::Paused, .. } => {
@@ -71,6 +83,22 @@ impl Invariant for ConservedKeys {
 }
 
 impl ConservedKeys {
+    /// A lack of replicas ends soon after a sync or a fault does, so it shows at one of the checker's events.
+    fn note_imports(&mut self, record: &Record, scene: Scene<'_>) {
+        if let Event::SlotMigration {
+            mark: SlotMark::Importing, stage: SlotMigrationStage::Started, ..
+        } = record.event
+        {
+            self.imports.extend(record.place.map(|place| (place, (record.clone(), false))));
+        }
+        for (place, (_, has_lacked)) in self.imports.iter_mut() {
+            let Some(node) = scene.world.node(*place) else { continue };
+            // A server binary cannot always be asked.
+            *has_lacked |=
+                node.settings().min_replicas_to_write > 0 && node.lacks_good_replicas() != Some(false);
+        }
+    }
+
     fn compare(
         &mut self,
         places: [Place; 2],
@@ -85,7 +113,10 @@ impl ConservedKeys {
         let unchanged = Vec::from_iter(slots.iter().filter(|slot| paused.get(slot) == source.get(slot)));
         self.compared_slots += unchanged.len() as u64;
         let different = unchanged.into_iter().filter(|slot| target.get(slot) != source.get(slot));
-        findings.report_slots(scene, different.collect(), &|slot| violation(places, slot, scene));
+        findings.report_slots(scene, different.collect(), &|slot| match self.imports.get(&places[0]) {
+            Some((start, true)) => violation(places, slot, scene).with(UnreplicatedImport(start.clone())),
+            _ => violation(places, slot, scene),
+        });
     }
 }
 

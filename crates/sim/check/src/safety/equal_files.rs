@@ -40,7 +40,8 @@ const MANUAL: &str = "\
 The AOF of a running master or replica has the keys, values and TTLs that the node has in memory, in all databases. rcsim
 compares the two at the end of the run, and now and then at a fault, a promotion or a rewrite. It reads the files as the
 process would, so [S17](#S17) judges what a power loss leaves of them. It skips a node with a write, a rewrite or a full
-sync in flight, and does not compare server binaries.";
+sync in flight, and does not compare server binaries. After a full sync that failed, the AOF stays off until the next one
+succeeds (`interrupted-sync`).";
 
 #[derive(Clone, Default)]
 pub(crate) struct EqualFiles {
@@ -148,6 +149,18 @@ mod tests {
             known_at_end(bench, key)
         };
         assert_eq!([("b", 0), ("f", 0), ("b", 2)].map(run), [[Some("X-12")], [None], [None]]);
+    }
+
+    #[test]
+    fn rp_21_a_failed_sync_explains_a_difference_only_until_a_sync_succeeds() {
+        for (has_synced, expected) in [(false, vec![]), (true, vec![None])] {
+            let mut bench = CheckBench::new(3, 3);
+            bench.event(0, Event::SyncAborted { why: ReplicationDown::Unreadable, received: 9 });
+            if has_synced {
+                bench.event(0, full_sync(1, 0));
+            }
+            assert_eq!(known_at_end(bench, "b"), expected);
+        }
     }
 
     #[test]

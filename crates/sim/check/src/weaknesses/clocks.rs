@@ -15,7 +15,7 @@ use crate::liveness::detection::ExpectedFlag;
 pub(super) const DETECTORS: &[Detector] = &[
     weakness(
         "FD-07",
-        &["S9", "S11", "S17", "S20", "L1", "L2", "L3", "L4", "L5", "L7", "L8", "L10", "L13"],
+        &["S9", "S11", "S17", "S20", "L1", "L2", "L3", "L4", "L5", "L7", "L8", "L10", "L13", "L14"],
         "the clock of an involved node jumped while the time limit ran, or had not caught up with an earlier jump back, \
          and the limit was missed by no more than the time that this clock lost or gained",
         clock_jump,

@@ -70,6 +70,20 @@ pub(super) const DETECTORS: &[Detector] = &[
             unlogged_deletion(violation, started_ns..=scene.now_ns, scene)
         },
     ),
+    exemption(
+        "interrupted-sync",
+        &["S40"],
+        "the replica has switched its AOF off for a full sync that failed (RP-21); until a sync succeeds, or the node is \
+         promoted, restarts or rewrites its AOF",
+        |violation, scene| {
+            use EventKind::{AofRewritten, Promoted, ReplicationUp, Started, SyncAborted};
+            let last = scene.last_of(
+                violation.places[0],
+                &[SyncAborted, ReplicationUp, Promoted, Started, AofRewritten],
+            )?;
+            (last.event.kind() == SyncAborted).then(|| Mark::of(last))
+        },
+    ),
     weakness(
         "AO-15",
         &["S40"],

@@ -9,6 +9,7 @@ use super::stale_flags::is_by_flag;
 use crate::facts::slot_history::Move;
 use crate::facts::time_limits::WRITE_BACK_NS;
 use crate::ledger::LostWrite;
+use crate::safety::conserved_keys::UnreplicatedImport;
 
 /// An exemption for each cause, from the event that the ledger has found. The weakness before them looks like such a cause.
 macro_rules! detectors {
@@ -64,6 +65,9 @@ pub(super) const DETECTORS: &[Detector] = detectors!(
         "the write went missing in an atomic import during which the target had too few good replicas",
         refused_import,
     ),
+    weakness("X-36", &["S42"], "the target had too few good replicas during this import", |violation, _| {
+        Some(Mark::of(&violation.detail::<UnreplicatedImport>()?.0).for_slot(violation.slot?))
+    },),
     exemption(
         "evicted-import",
         &["S42"],

@@ -10,6 +10,7 @@ use crate::facts::failure_flags::{ORPHANED_FOR_NS, has_flag};
 use crate::facts::own_role::master_of;
 use crate::facts::slot_history::is_claim;
 use crate::liveness::adoption::Misadoption;
+use crate::liveness::peer_records::RecordedAsMaster;
 use crate::liveness::roles::WrongRole;
 use crate::safety::cycles::Replica;
 
@@ -25,6 +26,13 @@ pub(super) const DETECTORS: &[Detector] = &[
     tears::detector!(Lie, &["S18", "L6"], LOST_PROMOTION, lost_promotion),
     tears::detector!(Cut, &["S18", "L6"], LOST_PROMOTION, lost_promotion),
     tears::detector!(UnsyncedPromotion, &["S18", "L6"], LOST_PROMOTION, lost_promotion),
+    exemption(
+        "outdated-role",
+        &["L14"],
+        "the peer has become a replica of a master with a lower config epoch than the node knows for the peer, and Valkey \
+         ignores such a role as outdated (DV-8); until the peer announces a high enough epoch",
+        outdated_role,
+    ),
     weakness(
         "X-5",
         &["L6"],
@@ -154,6 +162,18 @@ fn commanded_cycle(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
         demotion.is_none_or(|it| it.at_ns <= record.at_ns).then_some(record)
     })?;
     Some(Mark::of(command).touching(violation.places[0]))
+}
+
+fn outdated_role(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    let (&[place, home], Some(RecordedAsMaster)) = (violation.places.as_slice(), violation.detail()) else {
+        return None;
+    };
+    let viewer = scene.running(place).filter(|node| node.series().has(Change::StaleRolesAreIgnored))?;
+    let peer = scene.running(home)?;
+    let announced = peer.peer(peer.peer(peer.me())?.master?)?.config_epoch;
+    let promotion =
+        scene.newest(place, |event| matches!(*event, Event::RoleSeen { node, .. } if node == peer.me()))?;
+    (announced < viewer.peer(peer.me())?.config_epoch).then(|| Mark::of(promotion).touching(home))
 }
 
 fn lost_promotion(violation: &Violation, scene: Scene<'_>) -> Option<Tear> {

@@ -331,7 +331,7 @@ impl Faults {
             }
             // A user writes their own AUTH, and may want to see it missing. A generated operator knows the password.
             let node = if is_drawn { cx.hosts[place].node() } else { None };
-            let login = node.and_then(|node| crate::probes::login(node.settings()));
+            let login = node.and_then(|node| crate::host::login(node.settings()));
             cx.host(place).run_console_command(
                 run.entry as u32,
                 self.console_command_count,

@@ -4,7 +4,7 @@
 
 use rcsim_node::ConnectionId;
 use rcsim_observe::Place;
-use rcsim_protocol::Reply;
+use rcsim_protocol::{Command, Reply, Settings};
 
 use super::{HostContext, Machine};
 use crate::io::{CommandResult, Io, host_of};
@@ -103,4 +103,20 @@ impl HostContext<'_> {
             command.report_result(None, self.place(), self.io);
         }
     }
+}
+
+/// The AUTH for the default user. If that user is off or its password is hashed, the first other user with a known
+/// password is taken.
+pub(crate) fn login(settings: &Settings) -> Option<Command> {
+    let users: Vec<Vec<&str>> = settings.user.0.iter().map(|line| line.split(' ').collect()).collect();
+    let Some(default) = users.iter().find(|rules| rules[0] == "default") else {
+        return (!settings.requirepass.is_empty()).then(|| Command::new(["AUTH", &settings.requirepass]));
+    };
+    if default.contains(&"on") && default.contains(&"nopass") {
+        return None;
+    }
+    std::iter::once(default).chain(&users).filter(|rules| rules.contains(&"on")).find_map(|rules| {
+        let password = rules.iter().rev().find_map(|rule| rule.strip_prefix('>'))?;
+        Some(Command::new(["AUTH", rules[0], password]))
+    })
 }

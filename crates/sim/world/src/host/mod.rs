@@ -47,6 +47,7 @@ use crate::event::Schedule;
 use crate::io::Io;
 #[cfg(feature = "binaries")]
 use binary::HostedBinary;
+pub(crate) use console::login;
 use context::HostContext;
 pub(crate) use context::{EventListener, record_event};
 pub(crate) use handle::HostHandle;

@@ -443,7 +443,9 @@ fn a_late_write_is_counted_and_blames_no_fault() {
 fn mg_5_an_assigned_slot_may_lack_only_the_keys_that_are_still_at_the_source() {
     both_sides(["migration", "clean-migration"], |is_bug| {
         let mut desk = written(LedgerBench::new(), false);
+        desk.holds(0, "1");
         desk.open_import(3 * SECOND);
+        desk.world.values.clear();
         // Neither another key that is left behind nor a fault explains this one.
         desk.world.places[0].node.keys.insert(Slot::FIRST, 1);
         desk.event(4 * SECOND, 1, Event::Resumed);

@@ -31,7 +31,9 @@ fn rd_8_what_had_not_moved_is_lost_with_the_data_of_the_source() {
 fn mig_10_the_successor_of_the_source_lacks_the_keys_at_the_target() {
     let mut desk = LedgerBench::new();
     desk.set(SECOND, 1);
+    desk.holds(0, "1");
     desk.open_import(2 * SECOND);
+    desk.world.values.clear();
     desk.holds(1, "1");
     desk.event(3 * SECOND, 0, Event::Crashed);
     desk.promoted(8 * SECOND, PromotionCause::Election);
@@ -65,7 +67,9 @@ fn mig_10_a_target_that_was_replaced_and_starts_again_is_not_asked() {
     let end = |old_master| {
         let mut desk = LedgerBench::new();
         desk.set(SECOND, 1);
+        desk.holds(0, "1");
         desk.open_slot(2 * SECOND);
+        desk.world.values.clear();
         desk.holds(4, "1");
         desk.event(3 * SECOND, 1, Event::Crashed);
         desk.event(4 * SECOND, 4, promoted(PromotionCause::Election, old_master, 9));

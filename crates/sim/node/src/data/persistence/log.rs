@@ -290,22 +290,16 @@ impl Data {
             if is_idle && (is_synced || skips_fsync) { self.replication.offset() } else { log.synced_until };
         (log.state == LogState::On).then_some(until)
     }
-
-    /// Whether the settings ask for an AOF, and nothing is under way that keeps a change of the keys out of its files.
-    pub(crate) fn is_aof_at_rest(&self) -> bool {
-        let Persistence { log, child, rewrite_scheduled, .. } = &self.persistence;
-        let is_written = log.buffer.is_empty() && log.in_flight.is_none() && log.error().is_none();
-        let is_replacing_data = self.is_loading() || self.replication.link.is_in_transfer();
-        self.settings.appendonly
-            && is_written
-            && self.queued_propagation_len() == 0
-            && child.is_none()
-            && !rewrite_scheduled
-            && !is_replacing_data
-    }
 }
 
 impl Persistence {
+    /// Whether no write and no rewrite of the AOF is in flight or has failed.
+    pub(super) fn is_aof_at_rest(&self) -> bool {
+        let log = &self.log;
+        let is_written = log.buffer.is_empty() && log.in_flight.is_none() && log.error().is_none();
+        is_written && self.child.is_none() && !self.rewrite_scheduled
+    }
+
     /// Whether the AOF has bytes that are not yet written or not yet fsynced.
     pub(crate) fn has_unsynced_aof(&self) -> bool {
         let log = &self.log;

@@ -43,6 +43,7 @@ pub(in crate::data) use snapshot::serialise_rdb_for_replica;
 pub(crate) use snapshot::{FSYNC_OF_SAVING, SavePurpose};
 pub use source::Files;
 pub(crate) use source::Source;
+pub(crate) use stored::compare_with_aof;
 pub use stored::{stored_data, stored_data_of_binary};
 
 /// The error reply to writes after the last RDB save has failed (RB-3).

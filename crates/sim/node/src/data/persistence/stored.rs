@@ -31,22 +31,27 @@ pub fn stored_data_of_binary(settings: &Settings, version: Version, disk: &Files
     }
 }
 
-impl Data {
-    /// Compares the keys in memory with those in the AOF, in all databases and with their TTLs.
-    pub(crate) fn compare_with_aof(&self, disk: &Files) -> AofComparison {
-        let Ok(stored) = read(&self.settings, self.behaviour, disk) else { return AofComparison::Unreadable };
-        let mut digests: BTreeMap<&[u8], [Option<u64>; 2]> = BTreeMap::new();
-        for (side, keyspace) in [&self.keyspace, &stored].into_iter().enumerate() {
-            for (key, digest) in keyspace.key_digests() {
-                let sum = digests.entry(key).or_default()[side].get_or_insert(0);
-                *sum = sum.wrapping_add(digest);
-            }
-        }
-        let different = digests.into_iter().filter(|(_, [memory, file])| memory != file);
-        AofComparison::Different(
-            different.map(|(key, sums)| (key.to_vec(), sums.map(|it| it.is_some()))).collect(),
-        )
+/// Compares the keys in memory with those in the AOF, in all databases and with their TTLs. `None` if the settings ask for no
+/// AOF, or if something in flight keeps the two apart.
+pub(crate) fn compare_with_aof(data: &Data, read_files: &dyn Fn() -> Files) -> Option<AofComparison> {
+    let is_changing =
+        data.is_loading() || data.replication.link.is_in_transfer() || data.queued_propagation_len() > 0;
+    if !data.settings.appendonly || is_changing || !data.persistence.is_aof_at_rest() {
+        return None;
     }
+    let Ok(stored) = read(&data.settings, data.behaviour, &read_files()) else {
+        return Some(AofComparison::Unreadable);
+    };
+    let mut digests: BTreeMap<&[u8], [Option<u64>; 2]> = BTreeMap::new();
+    for (side, keyspace) in [&data.keyspace, &stored].into_iter().enumerate() {
+        for (key, digest) in keyspace.key_digests() {
+            let sum = digests.entry(key).or_default()[side].get_or_insert(0);
+            *sum = sum.wrapping_add(digest);
+        }
+    }
+    let different = digests.into_iter().filter(|(_, [memory, file])| memory != file);
+    let keys = different.map(|(key, sums)| (key.to_vec(), sums.map(|it| it.is_some())));
+    Some(AofComparison::Different(keys.collect()))
 }
 
 fn is_beyond_the_model(damage: &DataDamage) -> bool {
