@@ -211,7 +211,7 @@ fn every_drill_is_drawn() {
         .collect();
     assert!(missing.len() >= 40, "{missing:?}");
     let scenario = template("{}");
-    for seed in 1..=1600 {
+    for seed in 1..=2000 {
         // Only a drill that did something is followed by checks.
         let timeline = plan(&scenario, seed).timeline;
         let steps = timeline.iter().filter(|entry| entry.action.kind() == ActionKind::Check);
