@@ -1,6 +1,8 @@
 //! The read-only view of a node.
 
-use rcsim_observe::{AofComparison, CandidacyView, DataDigest, DataPoint, NodeView, PeerView, StoredValue};
+use rcsim_observe::{
+    AofComparison, CandidacyView, DataDigest, DataPoint, KeyState, NodeView, PeerView, SavedKey, StoredValue,
+};
 use rcsim_protocol::{
     AddressIx, Epoch, NodeFlags, NodeId, NodeIx, Offset, Registry, RuleSet, Series, Settings, Slot, SlotSet,
     Version,
@@ -267,8 +269,32 @@ impl Observed {
     }
 
     /// The state of a key on this node, even if the key has expired.
-    pub fn key_state(&self, database: u32, key: &[u8]) -> Option<rcsim_observe::KeyState> {
+    pub fn key_state(&self, database: u32, key: &[u8]) -> Option<KeyState> {
         self.0.data.keyspace().state_in(DatabaseId(database), key)
+    }
+
+    /// The state of a key for which the node is blocked in MIGRATE.
+    pub fn key_in_migrate(&self, key: &[u8]) -> Option<KeyState> {
+        self.0.data.keyspace().state_in(self.0.data.migration().source_of(key)?, key)
+    }
+
+    /// The keys of all databases; none if the node has changed any since its last snapshot.
+    pub fn saved_keys(&self) -> Vec<SavedKey> {
+        if self.0.data.unsaved_changes() > 0 {
+            return Vec::new();
+        }
+        let mut saved = Vec::new();
+        for keyspace in self.0.data.keyspace().databases() {
+            let database = keyspace.id().0;
+            for (key, _) in keyspace.entries() {
+                saved.extend(keyspace.state_of(key).map(|state| SavedKey {
+                    database,
+                    key: key[..].into(),
+                    state,
+                }));
+            }
+        }
+        saved
     }
 
     /// The bytes that rcsim needs for the node's data, and whether the node is a replica.

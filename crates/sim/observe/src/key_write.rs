@@ -14,6 +14,17 @@ pub struct KeyState {
     pub expires_ms: i64,
 }
 
+/// A key that a process had saved in its snapshot when it shut down.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SavedKey {
+    /// The number of the database.
+    pub database: u32,
+    /// The key.
+    pub key: Arc<[u8]>,
+    /// Its content in memory.
+    pub state: KeyState,
+}
+
 /// A change of one key by one command.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KeyWrite {

@@ -101,7 +101,7 @@ pub use history::{
 pub use impact::Impact;
 pub use invariant_guide::InvariantGuide;
 pub use judgement::{Attribution, Explanation, InvariantOutcome, Judgement};
-pub use key_write::{KeyState, KeyWrite, MissingWrite, RecordedWrite};
+pub use key_write::{KeyState, KeyWrite, MissingWrite, RecordedWrite, SavedKey};
 pub use loss::{Loss, LossCause};
 pub use observer::{DetailKinds, Details, Observer};
 pub use outcome::{Doubt, Examined, ExpectationOutcome, LastingOutage, Subject};

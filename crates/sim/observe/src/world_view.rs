@@ -15,7 +15,7 @@ use crate::blind_spot::BlindSpot;
 use crate::data::{AofComparison, DataDigest, DataPoint, StoredData, StoredValue};
 use crate::event::EventKind;
 use crate::history::Operation;
-use crate::key_write::KeyState;
+use crate::key_write::{KeyState, SavedKey};
 use crate::record::Place;
 
 /// The state of a process.
@@ -167,6 +167,14 @@ pub trait WorldView {
     /// The state of a key at a simulated node, even if it has expired; `None` if it is missing, and for a server binary.
     fn key_state(&self, _place: Place, _database: u32, _key: &[u8]) -> Option<KeyState> {
         None
+    }
+    /// The state of a key for which the simulated node there is blocked in MIGRATE.
+    fn key_in_migrate(&self, _place: Place, _key: &[u8]) -> Option<KeyState> {
+        None
+    }
+    /// The keys of the last simulated node that ended there by itself; none if it had changed any since its last snapshot.
+    fn keys_at_exit(&self, _place: Place) -> &[SavedKey] {
+        &[]
     }
     /// The Unix time in ms by which the node there judges TTLs.
     fn key_clock_ms(&self, _place: Place) -> i64 {

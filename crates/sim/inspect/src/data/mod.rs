@@ -205,7 +205,7 @@ impl DataInspector {
                 self.refusals.expire();
                 self.state.snapshots.read_log(line.text);
                 self.master_link.read_log(line.text);
-                self.replicas.read_log(line.text);
+                self.replicas.read_log(line.text, cx);
                 self.saving.read_log(line.text, cx);
                 self.keys.slot_migrations.read_log(line.text, cx);
                 if let Some(error) = stream_errors::read_log(line.text, cx.cluster.master) {

@@ -19,11 +19,16 @@ const LOGGED_CAUSES: [(&str, ReplicaDropped); 5] = [
     ("for overcoming of output buffer limits", ReplicaDropped::OutputLimit),
 ];
 
+/// A part of the line that follows the close when the cron finds a client over its output limit.
+const CLOSED_BY_CRON: &str = " closed for overcoming of output buffer limits";
+
 #[derive(Clone, Debug, Default)]
 pub(super) struct Replicas {
     connections: LiteMap<SocketId, Replica>,
     /// The logged reasons for which the server is about to close connections.
     logged_causes: Vec<ReplicaDropped>,
+    /// The offset of the last replica whose connection was closed before any reason was logged.
+    closed_silently: Option<Offset>,
     /// The offset of a snapshot that the server has just announced.
     snapshot: Option<Offset>,
 }
@@ -64,22 +69,32 @@ impl Replicas {
         true
     }
 
-    pub(super) fn read_log(&mut self, text: &str) {
+    pub(super) fn read_log(&mut self, text: &str, cx: &mut Context<'_>) {
+        // Other clients have output limits too. The first flag of a replica is S.
+        let is_of_replica = || text.contains(" flags=S");
+        if text.contains(CLOSED_BY_CRON) {
+            if is_of_replica()
+                && let Some(offset) = self.closed_silently.take()
+            {
+                cx.emit(Event::ReplicaDropped { why: ReplicaDropped::OutputLimit, offset });
+            }
+            return;
+        }
         if self.connections.is_empty() {
             return;
         }
         let Some((_, cause)) = LOGGED_CAUSES.iter().find(|(part, _)| text.contains(part)) else { return };
-        // Other clients have output limits too. The first flag of a replica is S.
-        if *cause != ReplicaDropped::OutputLimit || text.contains(" flags=S") {
+        if *cause != ReplicaDropped::OutputLimit || is_of_replica() {
             self.logged_causes.push(*cause);
         }
     }
 
     pub(super) fn close(&mut self, socket: SocketId, cx: &mut Context<'_>) {
-        if let Some(replica) = self.connections.remove(&socket)
-            && let Some(why) = self.logged_causes.pop()
-        {
-            cx.emit(Event::ReplicaDropped { why, offset: replica.offset });
+        if let Some(Replica { offset, .. }) = self.connections.remove(&socket) {
+            match self.logged_causes.pop() {
+                Some(why) => cx.emit(Event::ReplicaDropped { why, offset }),
+                None => self.closed_silently = Some(offset),
+            }
         }
         if self.connections.is_empty() {
             self.logged_causes.clear();

@@ -14,7 +14,7 @@ pub(crate) fn config_set(
     command: &Command,
     cx: &mut Context<'_>,
 ) -> Option<Reply> {
-    let settings = match node.server.accept_config_set(connection, command, cx) {
+    let settings = match node.server.accept_config_set(connection, command, node.data.is_loading(), cx) {
         Ok(settings) => settings,
         Err(error) => return Some(error),
     };

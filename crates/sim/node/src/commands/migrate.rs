@@ -8,7 +8,7 @@ use crate::node::Node;
 
 /// Continues a MIGRATE whose target has answered, failed or timed out.
 pub(crate) fn continue_migrate(node: &mut Node, exchanged: Exchanged, cx: &mut Context<'_>) {
-    if !node.data.is_migrating() {
+    if !node.data.migration().is_running() {
         return;
     }
     let began_ms = node.clock().cached_ms;

@@ -190,9 +190,9 @@ impl Data {
         self.execution.dirty
     }
 
-    /// Whether a MIGRATE is blocking the process (MG-1).
-    pub(crate) fn is_migrating(&self) -> bool {
-        self.migration.is_running()
+    /// The state of MIGRATE, which may be blocking the process (MG-1).
+    pub(crate) fn migration(&self) -> &Migration {
+        &self.migration
     }
 
     /// Returns whether all keys were flushed during a slot migration, and clears that flag.
@@ -225,7 +225,7 @@ impl Data {
     pub(crate) fn is_idle(&self) -> bool {
         self.persistence_is_idle()
             && self.replication.is_idle()
-            && !(self.is_loading() || self.is_migrating() || self.is_paused || self.has_journal())
+            && !(self.is_loading() || self.migration.is_running() || self.is_paused || self.has_journal())
             && self.exports.is_empty()
             && self.keyspace.total_expiring() == 0
             && !self.keyspace.has_expiring_fields()
@@ -234,6 +234,8 @@ impl Data {
     /// Reacts to CONFIG SET: starts or stops the AOF, and schedules eviction if `maxmemory` differs from `before`.
     pub(crate) fn apply_settings(&mut self, before: &Settings, cx: &mut Context<'_>) {
         match (before.appendonly, self.settings.appendonly) {
+            // A base file would have only a part of the data, so the end of the load switches the AOF (DV-157).
+            _ if self.is_loading() => {}
             (false, true) => self.start_aof(cx),
             (true, false) => self.stop_aof(cx),
             (true, true) | (false, false) => {}

@@ -240,7 +240,7 @@ impl Server {
     /// Whether a MIGRATE (MG-1) or a script (CM-32) is suspended midway. No other command may touch the data then.
     #[inline]
     pub(crate) fn is_suspended(&self, data: &Data) -> bool {
-        data.is_migrating() || self.has_waiting_script()
+        data.migration().is_running() || self.has_waiting_script()
     }
 
     /// Whether the safeguard `rule` is switched on.

@@ -120,6 +120,10 @@ fn of_two_reasons_the_first_is_heard(node: fn() -> Bench, order: &[OrderReason],
                 // MULTI is only queued.
                 continue;
             }
+            if (first.name, second.name) == ("disk", "loading") {
+                // A replica switches its AOF off for a load, and cannot switch it on before the end (DV-157).
+                continue;
+            }
             let both = heard(node(), &[first, second], command);
             if (first.name, second.name) == ("memory", "pause") {
                 // EV-1: nothing is evicted during a pause, so the memory is not looked at either.

@@ -137,6 +137,8 @@ changes! {
     FieldsAreSetWithExpiry "DV-82" Redis8  Valkey90 "HSETEX and HGETEX write or read fields and set their expiry."
     FieldsAreTaken         "DV-82" Redis8  Valkey91 "HGETDEL reads fields and deletes them."
     KeysAreSetWithExpiry   "DV-82" Redis8  Valkey91 "MSETEX sets several keys with one expiry."
+    RepeatedExpiryIsDropped "DV-156" Redis812 Valkey92 "MSETEX and HSETEX are propagated with one expiry, even if they have repeated that option."
+        + Valkey [9, 0, 8], [9, 1, 4];
 
     // Details of the cluster protocol.
     DemotedReportersAreDropped "DV-5" -    (Valkey81 until Valkey90) "Counting failure reports drops those of nodes that no longer vote."
@@ -219,6 +221,8 @@ changes! {
     TornTransactionIsCut   "DV-152" -      Valkey92 "An append-only file that ends inside a transaction is cut before its MULTI."
         + Valkey [8, 0, 11], [8, 1, 10], [9, 0, 6], [9, 1, 2];
     RefusedWriteFailsFetch "DV-60" Redis812 -       "An import fails if its target refuses a write, and is retried once the target has enough replicas."
+    AofSwitchWaitsForLoad  "DV-157" Redis8 -        "CONFIG SET appendonly is accepted during a load, and takes effect at its end."
+    SoftLimitCoversBacklog "DV-155" Redis812 Valkey91 "A replica's soft output limit is raised to the size of the backlog, like the hard one."
     ResetFlushIsPropagated "DV-153" Redis812 -      "CLUSTER RESET of a replica sends FLUSHALL to its append-only file and its own replicas."
     MovedReplicaIsEmpty    "DV-150" Redis812 -      "A replica that moves to another shard has offset 0, and counts as never connected."
     SubReplicaFollowsMaster "DV-151" Redis812 -     "A replica of a replica follows the master above after any heartbeat."

@@ -1,10 +1,12 @@
 //! The machine of a host: its disk, clock and power, and all other state that outlives a process.
 
+use std::sync::Arc;
+
 use litemap::LiteMap;
 use rcsim_devices::{Disk, DiskFault, DiskFaultId, PowerLoss, WallClock};
 use rcsim_engine::{Nanos, Span, Stream, Streams};
 use rcsim_node::{Chance, ConnectionId, Files};
-use rcsim_observe::{BlindSpot, CrashReport, Process};
+use rcsim_observe::{BlindSpot, CrashReport, Process, SavedKey};
 use rcsim_protocol::{Behaviour, Gather, Reply, Settings};
 use rcsim_scenario::DiskContents;
 
@@ -59,6 +61,8 @@ pub(crate) struct Machine {
     pub(super) inputs_while_paused: u64,
     /// When a fault last killed a forked child, in ns.
     pub(crate) child_killed_ns: Option<u64>,
+    /// See [`WorldView::keys_at_exit`](rcsim_observe::WorldView::keys_at_exit).
+    pub(crate) keys_at_exit: Arc<Vec<SavedKey>>,
     /// The time at which the last stall of a process ended.
     pub(super) last_stall_end: Nanos,
     pub(super) long_blocks: LongBlocks,
@@ -168,6 +172,7 @@ impl Machine {
             is_ephemeral,
             inputs_while_paused: 0,
             child_killed_ns: None,
+            keys_at_exit: Arc::default(),
             last_stall_end: Nanos::ZERO,
             long_blocks: LongBlocks::default(),
             loads: Loads::default(),

@@ -23,7 +23,7 @@ use rcsim_devices::{DiskFault, HostIx};
 use rcsim_engine::Nanos;
 use rcsim_observe::{
     AofComparison, BlindSpot, CrashReport, DiskTrouble, KeyState, NodeView, Operation, Place, Process,
-    StoredData, StoredValue, WorldView,
+    SavedKey, StoredData, StoredValue, WorldView,
 };
 use rcsim_protocol::{AddressIx, Epoch, NodeId, NodeIx, Settings, SlotSet};
 
@@ -218,6 +218,14 @@ impl WorldView for At<'_> {
 
     fn key_state(&self, place: Place, database: u32, key: &[u8]) -> Option<KeyState> {
         self.hosts[place].model_process()?.key_state(database, key)
+    }
+
+    fn key_in_migrate(&self, place: Place, key: &[u8]) -> Option<KeyState> {
+        self.hosts[place].model_process()?.key_in_migrate(key)
+    }
+
+    fn keys_at_exit(&self, place: Place) -> &[SavedKey] {
+        &self.machine(place).keys_at_exit
     }
 
     fn key_clock_ms(&self, place: Place) -> i64 {

@@ -36,6 +36,20 @@ impl Expiry {
         words
     }
 
+    /// Whether an argument belongs to an earlier use of this option that is not propagated (DV-156). Options begin at `first`.
+    pub(super) fn drops_argument(
+        self,
+        command: &Command,
+        first: usize,
+        index: usize,
+        behaviour: Behaviour,
+    ) -> bool {
+        let is_earlier_use =
+            |at| (first..self.index - 1).contains(&at) && Expiry::parse_option(command, at).is_some();
+        behaviour.has(Change::RepeatedExpiryIsDropped)
+            && (index.saturating_sub(1)..=index).any(is_earlier_use)
+    }
+
     /// The expiry as Unix time in ms. The argument must be positive.
     pub(crate) fn time(self, command: &Command, now_ms: i64) -> Result<i64, Reply> {
         let number = required_integer(command, self.index)?;

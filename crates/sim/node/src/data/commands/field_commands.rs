@@ -342,7 +342,7 @@ fn set_and_expire_in_valkey(cx: &mut KeyContext<'_>, key: &[u8], exists: bool, f
     cx.propagate_as_many(deletions);
 }
 
-/// Rewrites HSETEX for propagation: the time becomes absolute, and Valkey drops the conditions.
+/// Rewrites HSETEX for propagation: the time becomes absolute, and Valkey drops the conditions and a repeated expiry.
 fn hsetex_for_propagation(
     cx: &KeyContext<'_>,
     command: &Command,
@@ -356,10 +356,12 @@ fn hsetex_for_propagation(
     let is_condition = |index: usize| {
         (2..pairs.start).contains(&index) && ["fnx", "fxx", "nx", "xx"].iter().any(|it| command.is(index, it))
     };
-    let kept = all
-        .iter()
-        .enumerate()
-        .filter(|(index, _)| !(cx.behaviour.has(Change::OwnFieldTtlPropagation) && is_condition(*index)));
+    let is_repeated =
+        |index| time.is_some_and(|(expiry, _)| expiry.drops_argument(command, 2, index, cx.behaviour));
+    let is_dropped = |index| {
+        cx.behaviour.has(Change::OwnFieldTtlPropagation) && (is_condition(index) || is_repeated(index))
+    };
+    let kept = all.iter().enumerate().filter(|(index, _)| !is_dropped(*index));
     Command::new(kept.map(|(_, word)| word))
 }
 

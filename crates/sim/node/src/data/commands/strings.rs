@@ -242,7 +242,9 @@ pub(crate) fn msetex(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult 
     if let Some((expiry, until)) =
         options.expiry.zip(until).filter(|(expiry, _)| expiry.relative || own_propagation)
     {
-        cx.propagate_as_many(vec![Command::new(expiry.rewrite_as_pxat(command, until))]);
+        let words = expiry.rewrite_as_pxat(command, until).into_iter().enumerate();
+        let kept = words.filter(|(index, _)| !expiry.drops_argument(command, end, *index, cx.behaviour));
+        cx.propagate_as_many(vec![Command::new(kept.map(|(_, word)| word))]);
     }
     Ok(Reply::Integer(1))
 }

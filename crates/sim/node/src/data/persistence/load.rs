@@ -75,12 +75,17 @@ impl Data {
         cx: &mut Context<'_>,
     ) -> Result<(), DataDamage> {
         match source {
-            Source::Log(files) => self.replay_aof(files, cx),
-            Source::Snapshot(None) => Ok(()),
-            Source::Snapshot(Some(snapshot)) => {
-                snapshot.loaded.map(|loaded| self.install_loaded_snapshot(loaded, is_master, cx))
-            }
+            Source::Log(files) => self.replay_aof(files, cx)?,
+            Source::Snapshot(None) => {}
+            Source::Snapshot(Some(snapshot)) => self.install_loaded_snapshot(snapshot.loaded?, is_master, cx),
         }
+        // CONFIG SET may have switched the AOF during the load (DV-157).
+        match (self.persistence.log.is_open(), self.settings.appendonly) {
+            (false, true) => self.start_aof(cx),
+            (true, false) => self.stop_aof(cx),
+            (true, true) | (false, false) => {}
+        }
+        Ok(())
     }
 
     /// Records and reports that the data cannot be loaded; the caller then exits the process.

@@ -203,7 +203,7 @@ impl Data {
     }
 
     /// The number of changes since the last successful save.
-    pub(in crate::data) fn unsaved_changes(&self) -> u64 {
+    pub(crate) fn unsaved_changes(&self) -> u64 {
         self.execution.dirty - self.persistence.snapshots.changes_saved
     }
 

@@ -7,7 +7,7 @@
 use std::sync::Arc;
 
 use rcsim_observe::reason::ReplicaDropped;
-use rcsim_protocol::{Offset, Settings};
+use rcsim_protocol::{Change, Offset, Settings};
 
 use super::backlog::bytes_between;
 use super::master::{AttachedReplica, ReplicaState};
@@ -89,11 +89,13 @@ impl Data {
     }
 
     /// Disconnects replicas whose output buffer is over the hard limit, or over the soft limit for too long (RP-22). A
-    /// hard limit below the backlog size is raised to that size.
+    /// hard limit below the backlog size is raised to that size, and in later versions so is a soft one (DV-155).
     pub(super) fn check_output_limits(&mut self, host: &mut dyn DataHost, cx: &mut Context<'_>) {
         let limits = self.settings.client_output_buffer_limit.replica;
-        let hard = if limits.hard == 0 { u64::MAX } else { limits.hard.max(self.settings.repl_backlog_size) };
-        let soft = if limits.soft == 0 { u64::MAX } else { limits.soft };
+        let backlog = self.settings.repl_backlog_size;
+        let least_soft = if self.behaviour.has(Change::SoftLimitCoversBacklog) { backlog } else { 0 };
+        let hard = if limits.hard == 0 { u64::MAX } else { limits.hard.max(backlog) };
+        let soft = if limits.soft == 0 { u64::MAX } else { limits.soft.max(least_soft) };
         let end = self.replication.offset;
         let now_s = cx.clock.cached_s();
         let mut dropped = Vec::new();

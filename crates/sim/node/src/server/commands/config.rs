@@ -5,7 +5,7 @@
 //! backlog keeps its size, and CONFIG REWRITE is durable at once.
 
 use rcsim_protocol::settings::{DirectiveEffect, Release, UserLines};
-use rcsim_protocol::{Command, Reply, Settings, Version};
+use rcsim_protocol::{Change, Command, Reply, Settings, Version};
 
 use crate::context::Context;
 use crate::data::Data;
@@ -16,6 +16,7 @@ use crate::server::stats::Stats;
 use crate::server::{ConfigFileAccess, Server};
 use crate::text::arguments::{ReplyResult, text};
 use crate::text::pattern::matches;
+use crate::text::wording::LOADING;
 
 pub(crate) const HELP: &[&str] = &[
     "CONFIG <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
@@ -60,6 +61,7 @@ impl Server {
         &mut self,
         connection: ConnectionId,
         command: &Command,
+        is_loading: bool,
         cx: &mut Context<'_>,
     ) -> Result<Settings, Reply> {
         let is_local = self.clients.session(connection).is_some_and(Session::is_local);
@@ -69,6 +71,9 @@ impl Server {
         let words: Vec<String> = (2..command.len()).map(|index| text(command, index)).collect();
         let pairs: Vec<(&str, &str)> =
             words.as_chunks::<2>().0.iter().map(|[name, value]| (name.as_str(), value.as_str())).collect();
+        if is_loading && pairs.iter().any(|(name, _)| self.is_needed_by_load(name)) {
+            return Err(Reply::error(LOADING.of(self.version())));
+        }
         let mut changed = Settings::clone(&self.settings);
         changed.change(&pairs, self.version(), is_local).map_err(Reply::err)?;
         if let Some(served) = cx.registry.served()
@@ -86,6 +91,14 @@ impl Server {
             }
         }
         Ok(changed)
+    }
+
+    /// Whether a setting cannot be changed while the node loads its data (DV-157).
+    fn is_needed_by_load(&self, name: &str) -> bool {
+        match name.to_ascii_lowercase().as_str() {
+            "appendonly" => !self.has(Change::AofSwitchWaitsForLoad),
+            name => name == "repl-diskless-load",
+        }
     }
 
     /// Listens for clients at the port of the `changed` settings (DV-107). Fails if a new port cannot be opened.

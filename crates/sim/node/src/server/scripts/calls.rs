@@ -38,7 +38,7 @@ pub(crate) enum RequestStep {
 impl RunningScript {
     /// Records the reply to a request for a replay, and charges the request's time. A MIGRATE has no reply yet.
     pub(crate) fn record_reply(&mut self, request: &Request, reply: Reply, data: &Data) -> Answer {
-        if data.is_migrating() {
+        if data.migration().is_running() {
             return Answer::Wait;
         }
         let bytes = reply.resp_len(RespVersion::Resp2);

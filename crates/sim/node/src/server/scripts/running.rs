@@ -166,10 +166,10 @@ impl Server {
         self.clients.block(script.connection, Blocked::Script);
         let threshold = self.settings.busy_reply_threshold;
         script.is_busy =
-            threshold > 0 && script.clock.elapsed_virtual_ms() >= threshold && !data.is_migrating();
+            threshold > 0 && script.clock.elapsed_virtual_ms() >= threshold && !data.migration().is_running();
         if script.is_busy {
             cx.effects.push(Effect::BusyScript { micros: script.clock.take_due_micros() });
-        } else if !data.is_migrating() {
+        } else if !data.migration().is_running() {
             cx.effects.push(Effect::Sleep { micros: script.clock.take_due_micros() });
             cx.effects.push(Effect::ContinueScript);
         }

@@ -199,6 +199,7 @@ impl ModelProcess {
                 self.begin_newlines(work.bytes, duration, cx);
             }
             Effect::Exit(_) => {
+                cx.machine.keys_at_exit = Arc::new(self.node.observed().saved_keys());
                 cx.kill_process();
                 return ControlFlow::Break(());
             }

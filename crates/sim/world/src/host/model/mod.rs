@@ -235,6 +235,11 @@ impl ModelProcess {
         self.node.observed().key_state(database, key)
     }
 
+    /// The state of a key for which the node is blocked in MIGRATE.
+    pub(crate) fn key_in_migrate(&self, key: &[u8]) -> Option<rcsim_observe::KeyState> {
+        self.node.observed().key_in_migrate(key)
+    }
+
     /// See [`WorldView::compare_with_aof`](rcsim_observe::WorldView::compare_with_aof).
     pub(crate) fn compare_with_aof(&self, read_files: &dyn Fn() -> Files) -> Option<AofComparison> {
         self.node.observed().compare_with_aof(read_files)
