@@ -112,6 +112,52 @@ fn dv_143_a_patch_release_does_not_hand_over_to_a_replica_that_may_not_fail_over
     }
 }
 
+#[test]
+fn dv_156_a_repeated_expiry_reaches_the_replica_only_in_a_release_with_the_fix() {
+    for (line, broken, fixed) in [
+        ("MSETEX 1 b v EX 100 NX EX 1000", "redis-8", "redis-8.12"),
+        ("HSETEX b PX 100000 PX 200000 FIELDS 1 px v", "valkey-9.1.3", "valkey-9.1.4"),
+    ] {
+        let weaknesses = |version| {
+            let keys = json!({ "timeline": [command("1s", "n1", line)], "until": "2s" });
+            let findings = run(&scenario(version, json!({}), keys), 1).findings;
+            Vec::from_iter(findings.iter().map(|it| it.known_as))
+        };
+        assert_eq!(weaknesses(broken), [Some("X-82"); 2], "{line}");
+        assert_eq!(weaknesses(fixed), [], "{line}");
+    }
+}
+
+#[test]
+fn dv_157_an_aof_that_is_switched_on_during_a_load_is_refused_or_has_all_keys() {
+    for (version, reply, rewrites) in
+        [("redis-7.0", json!({ "error": "LOADING" }), false), ("redis-8", json!("OK"), true)]
+    {
+        let mut switch = command("3.5s", "n1", "CONFIG SET appendonly yes");
+        switch["reply"] = reply;
+        let keys = json!({
+            "process": { "load-per-key": "1s" },
+            "timeline": [command("1s", "n1", "SET b 1"), { "at": "2s", "stop": "n1" }, { "at": "3s", "restart": "n1" }, switch],
+        });
+        let summary = run(&scenario(version, json!({ "masters": 1, "replicas": 0 }), keys), 1);
+        assert_eq!(summary.verdict, Verdict::Passed, "{version}");
+        assert_eq!(summary.coverage.contains_key("aof-rewritten"), rewrites, "{version}");
+    }
+}
+
+#[test]
+fn ao_14_switching_the_aof_on_replaces_a_running_rewrite() {
+    let timeline = [
+        command("1s", "n1", "SET b 1"),
+        command("2s", "n1", "BGREWRITEAOF"),
+        command("2.1s", "n1", "CONFIG SET appendonly yes"),
+    ];
+    let keys = json!({ "process": { "save-per-key": "1s" }, "timeline": timeline });
+    let summary = run(&scenario("redis-8", json!({ "masters": 1, "replicas": 0 }), keys), 1);
+    assert_eq!(summary.verdict, Verdict::Passed, "{:?}", summary.findings);
+    assert!(summary.coverage.contains_key("aof-rewritten"));
+}
+
 fn rollback(from: &str, to: &str) -> Summary {
     let keys = json!({
         "timeline": [

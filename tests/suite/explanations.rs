@@ -21,6 +21,11 @@ const BEGIN_ELSEWHERE: &[(&str, &str, &str)] = &[
         "beside the restart that began it stands how e1 came to know the cluster",
     ),
     (
+        "regressions/X-82-replicas-refuse-a-repeated-expiry",
+        "S28",
+        "no event ties the error of a replica to the command of its master",
+    ),
+    (
         "rules/strangers-are-not-met",
         "S19",
         "no event tells that the old identity of n6 fell silent when its process took a new one",

@@ -45,6 +45,8 @@ use crate::turn::Turn;
 pub struct Setup {
     /// The longest round trip between healthy nodes in ns, including delays from a slow event loop or disk.
     pub round_trip_ns: u64,
+    /// Whether the network loses packets even without a fault.
+    pub is_lossy: bool,
     /// The decisions that a test's hooks replace. The invariants that only restate them are not judged.
     pub replaced: ReplacedDecisions,
 }
@@ -98,7 +100,10 @@ impl Checks {
             }
         }
         let mut checks = Checks {
-            facts: Facts::new(TimeLimits::new(setup.round_trip_ns)),
+            facts: Facts::new(TimeLimits {
+                is_lossy: setup.is_lossy,
+                ..TimeLimits::new(setup.round_trip_ns)
+            }),
             invariants,
             listeners,
             attributor: Attributor::default(),
@@ -121,6 +126,18 @@ impl Checks {
     /// Notes a write that may undo those of simulated clients, before the record of its command.
     pub fn announce_edit(&mut self, write: &RecordedWrite) {
         self.facts.edits.announce(write);
+    }
+
+    /// Handles a write of a real client, an operator or a program.
+    pub fn observe_write(&mut self, recorded: &RecordedWrite, world: &dyn WorldView) {
+        // An application may write millions of keys, and only those of MIGRATE concern a checker.
+        if recorded.write.command != "restore-asking" {
+            return;
+        }
+        let scene = Scene { facts: &self.facts, world, now_ns: recorded.at_ns, turn: Turn::default() };
+        for invariant in &mut self.invariants {
+            invariant.observe_arrival(recorded, scene, &mut self.attributor);
+        }
     }
 
     /// Handles the record at `index` among those of one step of the world. `world` is the state after that step.

@@ -10,6 +10,7 @@ pub(crate) mod failure_flags;
 pub(crate) mod forgotten_trims;
 pub(crate) mod group;
 pub(crate) mod journal;
+pub(crate) mod lossy_logs;
 pub(crate) mod own_role;
 pub(crate) mod past_events;
 pub(crate) mod power_losses;
@@ -36,6 +37,7 @@ use self::disturbances::Disturbances;
 use self::edits::Edits;
 use self::forgotten_trims::ForgottenTrims;
 use self::journal::Journal;
+use self::lossy_logs::LossyLogs;
 use self::power_losses::PowerLosses;
 use self::promises::Promises;
 use self::servers::Servers;
@@ -63,6 +65,7 @@ pub(crate) struct Facts {
     pub(crate) disk_faults: DiskFaults,
     pub(crate) edits: Edits,
     pub(crate) forgotten_trims: ForgottenTrims,
+    pub(crate) lossy_logs: LossyLogs,
     pub(crate) promises: Promises,
     pub(crate) servers: Servers,
     pub(crate) setups: Setups,
@@ -138,6 +141,7 @@ impl Facts {
         PowerLosses::observe(self, place, record, world);
         self.promises.observe(place, record, world);
         self.forgotten_trims.observe(place, record, world.node(place));
+        self.lossy_logs.observe(place, record, world.node(place));
         self.counted_votes.observe(place, record, &self.claims);
         // The process that created the new ID may have died before it was up.
         if let Event::Started { node, fresh } = record.event

@@ -6,7 +6,7 @@ pub(crate) mod settled;
 
 use rcsim_observe::binaries::Exchange;
 use rcsim_observe::impact::Refusals;
-use rcsim_observe::{Operation, Place, Reconfiguration, Record, Redirection};
+use rcsim_observe::{Operation, Place, Reconfiguration, Record, RecordedWrite, Redirection};
 
 pub(crate) use self::settled::SettledState;
 pub(crate) use crate::catalogue::{Cost, Evidence, Examines, InvariantInfo, Scope};
@@ -96,6 +96,10 @@ pub(crate) trait Invariant: Described + ForkInvariant + Send {
 
     /// Handles a CONFIG SET or CLIENT PAUSE that a node has executed.
     fn observe_reconfiguration(&mut self, _place: Place, _what: Reconfiguration, _scene: Scene<'_>) {}
+
+    /// Handles a key that MIGRATE has brought to a simulated node.
+    fn observe_arrival(&mut self, _arrival: &RecordedWrite, _scene: Scene<'_>, _findings: &mut dyn Findings) {
+    }
 
     /// Handles a MOVED or ASK that has reached a simulated client. Returns whether that has set a deadline.
     fn observe_redirection(&mut self, _place: Place, _redirection: Redirection, _scene: Scene<'_>) -> bool {

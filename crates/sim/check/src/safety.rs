@@ -13,9 +13,11 @@ pub(crate) mod election_order;
 pub(crate) mod epochs;
 pub(crate) mod equal_data;
 pub(crate) mod equal_files;
+pub(crate) mod founded_close;
 pub(crate) mod founded_cost;
 pub(crate) mod founded_denial;
 pub(crate) mod founded_down;
+pub(crate) mod founded_drop;
 pub(crate) mod founded_fail;
 pub(crate) mod founded_misconf;
 pub(crate) mod founded_move;
@@ -38,6 +40,7 @@ pub(crate) mod saved_changes;
 pub(crate) mod service_gate;
 pub(crate) mod sound_stream;
 pub(crate) mod successor_epoch;
+pub(crate) mod unchanged_keys;
 pub(crate) mod wait_count;
 pub(crate) mod whole_transaction;
 
@@ -85,4 +88,7 @@ register! {
     equal_files => equal_files::EqualFiles,
     founded_cost => founded_cost::FoundedCost,
     conserved_keys => conserved_keys::ConservedKeys,
+    unchanged_keys => unchanged_keys::UnchangedKeys,
+    founded_drop => founded_drop::FoundedDrop,
+    founded_close => founded_close::FoundedClose,
 }

@@ -11,7 +11,7 @@ pub(crate) use rcsim_observe::{
     OperationOutcome, Part, Place, Process, StoredValue, WorldView,
 };
 use rcsim_observe::{
-    BlindSpot, Fact, KeyState, KeyWrite, MovedSlots, NodeView, Observable, PeerView, RecordedWrite,
+    BlindSpot, Fact, KeyState, KeyWrite, MovedSlots, NodeView, Observable, PeerView, RecordedWrite, SavedKey,
     StoredData,
 };
 pub(crate) use rcsim_protocol::settings::{AppendFsync, DisklessLoad};
@@ -267,6 +267,8 @@ pub(crate) struct FakePlace {
     /// Whether a power loss interrupts an fsync.
     pub(crate) is_syncing: bool,
     pub(crate) aof: Option<AofComparison>,
+    pub(crate) key_in_migrate: Option<KeyState>,
+    pub(crate) keys_at_exit: Vec<SavedKey>,
     pub(crate) child_killed_ns: Option<u64>,
 }
 
@@ -310,6 +312,8 @@ impl FakeWorld {
             config_unsynced: true,
             is_syncing: true,
             aof: None,
+            key_in_migrate: None,
+            keys_at_exit: Vec::new(),
             child_killed_ns: None,
         });
         FakeWorld {
@@ -450,6 +454,12 @@ impl WorldView for FakeWorld {
     }
     fn compare_with_aof(&self, place: Place) -> Option<AofComparison> {
         self.places[place.index()].aof.clone()
+    }
+    fn key_in_migrate(&self, place: Place, _: &[u8]) -> Option<KeyState> {
+        self.places[place.index()].key_in_migrate
+    }
+    fn keys_at_exit(&self, place: Place) -> &[SavedKey] {
+        &self.places[place.index()].keys_at_exit
     }
     fn child_killed_ns(&self, place: Place) -> Option<u64> {
         self.places[place.index()].child_killed_ns

@@ -11,6 +11,7 @@ mod detection;
 mod detector;
 mod elections;
 mod losses;
+mod lossy_logs;
 mod membership;
 mod node_files;
 mod replication;
@@ -37,6 +38,7 @@ pub fn detectors() -> impl Iterator<Item = &'static Detector> {
         node_files::DETECTORS,
         data_files::DETECTORS,
         losses::DETECTORS,
+        lossy_logs::DETECTORS,
         replication::DETECTORS,
         slots::DETECTORS,
         elections::DETECTORS,

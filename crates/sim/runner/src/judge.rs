@@ -38,6 +38,7 @@ impl Judge {
     pub(crate) fn new(scenario: &Scenario, view: &dyn WorldView) -> Judge {
         let setup = Setup {
             round_trip_ns: 2 * rcsim_world::longest_latency_ns(scenario),
+            is_lossy: scenario.network.loss.numerator > 0,
             replaced: scenario.election_hooks.as_ref().map(ElectionHooks::replaced).unwrap_or_default(),
         };
         let mut judge = Judge {
@@ -247,6 +248,7 @@ impl Judge {
 
     /// Handles a write of a real client, an operator or a program, before the record of its command.
     pub(crate) fn note_write(&mut self, write: RecordedWrite, is_followed: bool, view: &dyn WorldView) {
+        self.checks.observe_write(&write, view);
         if self.ledger.announce_edit(&write) {
             self.checks.announce_edit(&write);
         }

@@ -35,6 +35,8 @@ pub(crate) struct TimeLimits {
     pub(crate) ban_ns: u64,
     /// The longest round trip between healthy nodes, in ns.
     pub(crate) round_trip_ns: u64,
+    /// Whether TCP may have to send a message again even without a fault, so that a single one can take much longer.
+    pub(crate) is_lossy: bool,
     /// The number of nodes that know each other.
     pub(crate) nodes: u64,
 }

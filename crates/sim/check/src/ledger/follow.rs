@@ -571,10 +571,14 @@ impl<'a> Copies<'a> {
             .then(|| Fate::by(LossCause::Migration, &twin.record))
     }
 
-    /// Whether a node began to import the slot key by key, and never got it.
+    /// Whether a node began to import the slot key by key, and never got it. One that has died before it could save the
+    /// slot has its mark again.
     fn is_importing(&self, place: Place) -> bool {
-        self.history.import(self.write.slot, place).is_some_and(|import| {
-            !import.is_finished && matches!(import.begun.event, Event::SlotOpened { .. })
+        let slot = self.write.slot;
+        let has_mark =
+            || self.world.node(place).is_some_and(|node| node.importing().iter().any(|(it, _)| *it == slot));
+        self.history.import(slot, place).is_some_and(|import| {
+            (!import.is_finished || has_mark()) && matches!(import.begun.event, Event::SlotOpened { .. })
         })
     }
 

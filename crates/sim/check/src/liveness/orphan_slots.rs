@@ -130,6 +130,10 @@ fn is_running_heir(promotion: &Record, scene: Scene<'_>) -> bool {
     let undoes_it = |record: &Record| match record.event {
         Event::NodeRemoved { why: Departure::Reset, .. } | Event::Started { fresh: true, .. } => true,
         Event::Reconfigured { master, was_master: true, .. } => Some(master) == old_master,
+        // The old master has come back and won slots again, so its present death is another one.
+        Event::SlotsMoved { to: Some(to), .. } if Some(to) == old_master => {
+            scene.silence_of(to).is_some_and(|end| end.at_ns > record.at_ns)
+        }
         _ => false,
     };
     promotion.place.is_some_and(|place| scene.running(place).is_some())
@@ -204,4 +208,31 @@ fn expected_since_ns(history: &SlotHistory, place: Place, wanted: SlotMark) -> O
     let has_arrived =
         wanted == SlotMark::Importing && later.any(|it| it.taker.is_some() && it.cause == BindCause::Command);
     (matches!(last.event, Event::SlotOpened { .. }) && !has_arrived).then_some(last.at_ns)
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::*;
+
+    /// The first replica replaces its master, and gives all slots back to it. The master dies before or after that.
+    fn broken_if_dead(is_dead_before: bool) -> usize {
+        let mut bench = CheckBench::new(3, 3);
+        bench.event(3, promoted(PromotionCause::ManualFailover, 0, 9));
+        bench.world.everywhere(|view| view.lead(node(3)));
+        if is_dead_before {
+            bench.crash(0);
+        }
+        bench.advance(SECOND);
+        bench.event(3, slots_moved(moved_slots([0]), (3, 9), (0, 10), BindCause::Claim, false));
+        bench.advance(SECOND);
+        if !is_dead_before {
+            bench.crash(0);
+        }
+        bench.broken_after(120 * SECOND, "L11")
+    }
+
+    #[test]
+    fn so_5_a_successor_need_not_claim_what_it_has_lost_to_its_old_master_while_that_ran() {
+        assert_eq!([false, true].map(broken_if_dead), [0, 1]);
+    }
 }

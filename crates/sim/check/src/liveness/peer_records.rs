@@ -34,7 +34,8 @@ const MANUAL: &str = "\
 Within **the limit of L1**, each node's record of a running peer agrees with what that peer says about itself: its role, its
 master and the flag `nofailover`. Between simulated nodes of the same version, that also holds for the hostname, the node
 name, the addresses and ports for clients, the availability zone and the replica priority. A record is compared only if its
-node has a link to the peer's present address, and a master only if both nodes know it. Valkey ignores that a peer has
+node has a link to the peer's present address, a master only if both nodes know it, and names only if the peer knows the node.
+Valkey ignores that a peer has
 become a replica of a master with an older config epoch (`outdated-role`).";
 
 #[derive(Clone, Default)]
@@ -102,7 +103,8 @@ impl OwnRecord<'_> {
             });
         }
         // A version ignores the names that it does not know, and may take another's extension for one of its own.
-        if viewer.version() != self.node.version() {
+        // A node tells its names only to those that it knows (DV-2).
+        if viewer.version() != self.node.version() || self.node.peer(viewer.me()).is_none() {
             return None;
         }
         let mut pairs = viewer.announcements_of(subject).into_iter().zip(&self.names);

@@ -49,7 +49,7 @@ const MANUAL: &str = "\
 A replica delays its election by at least 1 s if a sibling has announced a higher replication offset
 ([EL-6](../rules/10-election.md#EL-6), [EL-7](../rules/10-election.md#EL-7)). Valkey versions that scale this delay with the
 node timeout may wait less. This is checked if the replica has read a packet from that sibling since the announcement,
-or if no fault can have held the announcement up.";
+or if no fault can have held the announcement up. A replica with a pending CLUSTER FAILOVER does not wait.";
 
 /// The delay of one rank, in ms (EL-6).
 const RANK_MS: i64 = 1000;
@@ -106,7 +106,7 @@ impl ElectionOrder {
         let own = self.schedules.get(&place)?;
         // Servers truncate times to ms.
         let waited_ms = (scene.local_ns(place) - own.local_ns) / 1_000_000 + 1;
-        if waited_ms >= rank_delay_ms(node) {
+        if waited_ms >= rank_delay_ms(node) || is_asked_to_take_over(place, scene) {
             return None;
         }
         let offset = own.offset.max(node.announced_offset());
@@ -172,6 +172,14 @@ impl Schedule {
     }
 }
 
+/// While a manual failover is pending, every election has no delay, even one because the master has failed (EL-6).
+fn is_asked_to_take_over(place: Place, scene: Scene<'_>) -> bool {
+    use EventKind::{ManualFailoverEnded, ManualFailoverRequested, ManualFailoverTimedOut, Started};
+    let last = scene
+        .last_of(place, &[ManualFailoverRequested, ManualFailoverEnded, ManualFailoverTimedOut, Started]);
+    last.is_some_and(|it| it.event.kind() == ManualFailoverRequested)
+}
+
 fn rank_delay_ms(node: &dyn NodeView) -> i64 {
     match node.series().has(Change::DelaysFollowTimeout) {
         true => (node.settings().cluster_node_timeout / DELAYS_PER_TIMEOUT * 2).min(RANK_MS),
@@ -204,6 +212,21 @@ mod tests {
         assert_eq!(start_first(101, 700, |_| ()), 1);
         assert_eq!(start_first(101, 1500, |_| ()), 0);
         assert_eq!(start_first(100, 700, |_| ()), 0);
+    }
+
+    #[test]
+    fn el_6_only_its_own_pending_manual_failover_lets_a_replica_skip_the_delay() {
+        let asked = |place: u32, has_timed_out: bool| {
+            start_first(101, 700, |bench| {
+                bench.event(place, Event::ManualFailoverRequested { kind: ManualFailoverKind::Default });
+                if has_timed_out {
+                    bench.event(place, Event::ManualFailoverTimedOut);
+                }
+                bench.event(3, Event::ElectionScheduled { delay_ms: 0, rank: 0, offset: Offset(100) });
+                bench.world.places[3].node.data_received_ms = Some(60_001);
+            })
+        };
+        assert_eq!([asked(3, false), asked(4, false), asked(3, true)], [0, 1, 1]);
     }
 
     #[test]

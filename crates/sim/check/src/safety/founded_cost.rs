@@ -7,6 +7,7 @@ use rcsim_observe::reason::{ReplicaDropped, ReplicationDown};
 use rcsim_observe::{Event, EventKind, FindingKind, Place, Reconfiguration, Record};
 use rcsim_protocol::{NodeIx, Offset, ReplicationId};
 
+use crate::facts::own_role::{is_master, master_of};
 use crate::invariant::{
     Cost, Evidence, Examines, Findings, Invariant, InvariantInfo, Scene, Scope, Violation,
 };
@@ -54,8 +55,8 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
 
 const MANUAL: &str = "\
 * A replica that has lost its link continues with a partial resync, if its master still writes the same replication stream
-  and the gap fits into `repl-backlog-size`. rcsim does not judge a full sync after a restart, a change of role or settings, an
-  error in the stream, or another full sync that failed.
+  and the gap fits into `repl-backlog-size`. rcsim does not judge the first sync after the replica's restart or change of role, a
+  CONFIG SET on its master, an error in the stream, or a full sync that failed.
 * A save or an AOF rewrite fails only if the disk has had a fault or the child was killed, since the last one that succeeded.
 * The snapshot for a full sync fails only if there was a fault or a command since that sync began.
 
@@ -64,6 +65,7 @@ A later attempt that succeeds does not undo a violation.";
 /// The position at which a replica has lost its link.
 #[derive(Clone, Copy)]
 struct LostLink {
+    master: Option<Place>,
     stream: ReplicationId,
     offset: Offset,
 }
@@ -76,8 +78,10 @@ pub(crate) struct FoundedCost {
 
 impl Invariant for FoundedCost {
     /// A backlog that was smaller for a moment has dropped its older part.
-    fn observe_reconfiguration(&mut self, _: Place, _: Reconfiguration, _: Scene<'_>) {
-        self.lost_links.clear();
+    fn observe_reconfiguration(&mut self, place: Place, what: Reconfiguration, _: Scene<'_>) {
+        if what == Reconfiguration::Settings {
+            self.lost_links.retain(|_, lost| lost.master.is_some_and(|master| master != place));
+        }
     }
 
     fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
@@ -117,7 +121,9 @@ impl FoundedCost {
         let point = scene.node_of(record).and_then(|(_, node)| Some((node.replication_id()?, node.offset())));
         match (why, point) {
             (ReplicationDown::Lost | ReplicationDown::Timeout, Some((stream, offset))) if was_in_sync => {
-                self.lost_links.entry(place).or_insert(LostLink { stream, offset });
+                let master =
+                    scene.world.node(place).and_then(master_of).and_then(|it| scene.world.place_of(it));
+                self.lost_links.entry(place).or_insert(LostLink { master, stream, offset });
             }
             (ReplicationDown::ConnectFailed, _) => (),
             _ => _ = self.lost_links.remove(&place),
@@ -135,10 +141,7 @@ fn needless_sync(
     let (home, node) = scene.find_running(master)?;
     let gap = u64::try_from(offset.0 - lost.offset.0).ok()?;
     let backlog = node.settings().repl_backlog_size;
-    if node.replication_id() != Some(lost.stream)
-        || gap >= backlog
-        || !crate::facts::own_role::is_master(node)
-    {
+    if node.replication_id() != Some(lost.stream) || gap >= backlog || !is_master(node) {
         return None;
     }
     let text = format!(
@@ -205,6 +208,32 @@ mod tests {
             between.into_iter().for_each(|event| bench.event(3, event));
             bench.event(3, full_sync(0, 5 + gap));
             assert_eq!(bench.broken("S41"), broken, "{stream} {gap}");
+        }
+    }
+
+    #[test]
+    fn rp_17_an_excuse_concerns_only_its_own_shard_and_ends_with_the_next_sync() {
+        let configure: fn(&mut CheckBench, u32) = |bench, shard| {
+            bench.checks.observe_reconfiguration(
+                Place(shard),
+                super::Reconfiguration::Settings,
+                &bench.world,
+            );
+        };
+        let restart: fn(&mut CheckBench, u32) = |bench, shard| bench.restart(3 + shard);
+        let abort: fn(&mut CheckBench, u32) = |bench, shard| {
+            bench.event(3 + shard, Event::SyncAborted { why: ReplicationDown::Lost, received: 0 });
+        };
+        for excuse in [configure, restart, abort] {
+            let mut bench = CheckBench::new(3, 3);
+            let point = DataPoint { stream: ReplicationId([7; 5]), offset: Offset(0), data: DataDigest(1) };
+            bench.world.everywhere(|node| node.data = Some(point));
+            for (shard, broken) in [(0, 0), (1, 1)] {
+                bench.event(3, Event::ReplicationDown { why: ReplicationDown::Lost });
+                excuse(&mut bench, shard);
+                bench.event(3, full_sync(0, 100));
+                assert_eq!(bench.broken("S41"), broken, "{shard}");
+            }
         }
     }
 

@@ -48,8 +48,8 @@ pub(super) const DETECTORS: &[Detector] = &[
     weakness(
         "FD-02",
         &["L3"],
-        "the only running master suspects the node; after Redis 7.0, it did so before its promotion or the last \
-         change of its slots",
+        "the only running master suspects the node; after Redis 7.0, it did so before its promotion, the last \
+         change of its slots, or its first cron run 2 s after its last start",
         single_reporter,
     ),
     exemption(
@@ -174,7 +174,11 @@ fn single_reporter(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let (&[only], subject) = (masters.as_slice(), scene.facts.identity(dead)?) else { return None };
     let suspicion = scene.newest(only, |event| *event == Event::Pfail { subject })?;
     let is_change = |it: &Record| matches!(it.event, Event::Promoted { .. } | Event::SlotsMoved { .. });
+    // A new process takes its flags from nodes.conf, and first counts the masters at its first cron run after 2 s.
+    let start = scene.last_of(only, &[EventKind::Started, EventKind::DataLoaded]);
+    let uncounted_ns = 2 * scene.facts.timing.second_ns + 2 * scene.facts.timing.cron_ns;
     let has_not_checked = !scene.series_at(only, suspicion.at_ns)?.has(Change::OnlyVoterFailsAlone)
+        || start.is_some_and(|it| suspicion.at_ns <= it.at_ns + uncounted_ns)
         || scene.records_since(only, suspicion.at_ns).any(is_change);
     (has_not_checked && has_flag(only, subject, NodeFlags::PFAIL, scene))
         .then(|| Mark::of(suspicion).touching(place))

@@ -317,6 +317,36 @@ mod tests {
     }
 
     #[test]
+    fn w_x_75_explains_only_a_loss_to_a_late_election_with_a_forced_vote() {
+        // The write of second 2 never reaches the replica, which alone would be no finding.
+        for (version, election_s, forced, expected) in [
+            (Version::Valkey91, 20, true, vec![Some("X-75")]),
+            (Version::Valkey91, 4, true, vec![]),
+            (Version::Valkey91, 20, false, vec![]),
+            (Version::Redis8, 20, true, vec![]),
+        ] {
+            let mut desk = LedgerBench::with(|it| it.version = version);
+            desk.set(2 * SECOND, 1);
+            desk.holds(0, "1");
+            desk.event(3 * SECOND, 3, Event::FailReceived { subject: node(0), from: node(1) });
+            desk.event(election_s * SECOND, 3, Event::ElectionStarted { epoch: Epoch(9), manual: false });
+            let candidate = node(3);
+            let master = node(0);
+            let vote = Event::VoteGranted {
+                candidate,
+                master,
+                epoch: Epoch(9),
+                forced,
+                master_failed: false,
+                answered: true,
+            };
+            desk.event(election_s * SECOND, 1, vote);
+            desk.promoted(election_s * SECOND, PromotionCause::Election);
+            assert_eq!(known_as(desk), expected, "{version} {election_s} {forced}");
+        }
+    }
+
+    #[test]
     fn w_x_76_explains_only_a_confirmation_beside_a_child_that_a_power_loss_has_broken() {
         for (is_by_master, has_child, end, expected) in [
             (true, true, Event::PoweredOff, vec![Some("X-76")]),

@@ -1,12 +1,15 @@
-//! Explains successors without their master's data, replicas whose data differ, and replicas that do not catch up.
+//! Explains successors without their master's data, replicas whose data differ, and replicas that are dropped or do
+//! not catch up.
 
 mod divergence;
 mod forgotten_trim;
 mod links;
 mod refused_setslot;
 mod successors;
+mod unreplicated;
 
-use super::detector::{Detector, exemption, weakness};
+use super::detector::{Detector, Mark, exemption, weakness};
+use crate::safety::founded_drop::OverSoftLimit;
 
 /// The invariants that notice a replica whose data differ from its master's.
 const DIVERGENCE: &[&str] = &["S14", "S28", "S29"];
@@ -97,6 +100,25 @@ pub(super) const DETECTORS: &[Detector] = &[
         "the write reached the master after the replica that took over had missed the start of an atomic slot import, \
          and found an inline command in its stream; until the replica syncs again",
         divergence::lost_after_cut_request,
+    ),
+    weakness(
+        "X-79",
+        DIVERGENCE,
+        "a server binary has evicted a key of this slot during an atomic import; until a full sync",
+        unreplicated::evicted_for_import,
+    ),
+    weakness(
+        "X-82",
+        DIVERGENCE,
+        "the replica has refused an MSETEX or HSETEX with a syntax error, for this slot or, with a server binary, after a command \
+         has set a TTL in this slot; until a full sync",
+        unreplicated::repeated_expiry,
+    ),
+    weakness(
+        "X-78",
+        &["S44"],
+        "at this drop, the replica lagged by more than its soft limit",
+        |violation, _| Some(Mark::of(&violation.detail::<OverSoftLimit>()?.0)),
     ),
     exemption(
         "replica-obeys-maxmemory",

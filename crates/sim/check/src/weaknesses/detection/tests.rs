@@ -110,6 +110,19 @@ fn fd_8_a_single_master_waits_for_a_report() {
 }
 
 #[test]
+fn dv_32_a_single_master_checks_no_quorum_in_the_first_two_seconds_after_its_start() {
+    for (age_s, expected) in [(1, Some("FD-02")), (3, None)] {
+        let mut bench = CheckBench::of_version(1, 1, Version::Redis8);
+        bench.crash(1);
+        bench.restart(0);
+        bench.advance(age_s * SECOND);
+        bench.world.everywhere(|view| view.flag(node(1), NodeFlags::PFAIL));
+        bench.event(0, Event::Pfail { subject: node(1) });
+        assert_eq!(bench.known_after(60 * SECOND, "L3"), [expected], "{age_s}");
+    }
+}
+
+#[test]
 fn fd_11_only_a_node_that_the_fail_message_missed_is_exempt() {
     for (peer, is_reopened, is_exempt) in [(3, false, true), (2, false, false), (3, true, false)] {
         let mut bench = CheckBench::new(3, 1);

@@ -70,9 +70,10 @@ impl<'a> Case<'a> {
         let later = self.scene.records_since(moved.place, moved.at_ns).rev();
         let mut ends = later
             .map(|it| it.event.kind())
-            .filter(|it| matches!(it, EventKind::ConfigSaved | EventKind::Crashed));
+            .filter(|it| matches!(it, EventKind::ConfigSaved | EventKind::Crashed | EventKind::PoweredOff));
         moved.taker.is_some_and(|taker| self.is_member(taker))
-            && (moved.cause != BindCause::Command || ends.next() != Some(EventKind::Crashed))
+            && (moved.cause != BindCause::Command
+                || ends.next().is_none_or(|end| end == EventKind::ConfigSaved))
     }
 
     /// The moves that may have left the slot without a running owner, newest first: none if it has one.

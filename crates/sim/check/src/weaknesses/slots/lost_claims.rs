@@ -169,7 +169,10 @@ fn unaccepted<'a>(case: &Case<'a>) -> Option<&'a Move> {
             // Nobody hears the claim of a node that has been down since before the command.
             let end =
                 if case.is_gone(named) { case.records_of(named).find(|it| is_end(&it.event)) } else { None };
-            let is_unheard = is_crossed || end.is_some_and(|it| it.at_ns < command.at_ns);
+            // Nor does a node that died before it had saved the slot claim it after its restart.
+            let last = case.history.own_moves(named).find(|it| it.at_ns <= command.at_ns);
+            let is_unsaved = last.is_some_and(|it| it.taker.is_some() && !case.is_gain(it));
+            let is_unheard = is_crossed || is_unsaved || end.is_some_and(|it| it.at_ns < command.at_ns);
             let has_taken = (case.history.was_claimed_by(named, command.at_ns, case.scene) && !is_unheard)
                 || case.history.own_moves(named).any(|it| it.at_ns >= command.at_ns && case.is_gain(it));
             let has_yielded =
@@ -236,7 +239,10 @@ pub(super) fn vanished_owner(case: &Case<'_>) -> Option<Mark> {
         let start = starts
             .take_while(|it| !matches!(it.event, Event::Started { node: id, .. } if id == *node))
             .last()?;
-        let gain_ns = case.history.own_moves(*node).next().map_or(0, |it| it.at_ns);
+        // A rival that has held the slot for a moment may have yielded it, without any move of the owner.
+        let yielded = case.history.moves.iter().find(|it| it.loser.is_some() && it.to == Some(*node));
+        let gain_ns =
+            case.history.own_moves(*node).take(1).chain(yielded).map(|it| it.at_ns).max().unwrap_or(0);
         (case.is_orphaned_since(gain_ns) || case.is_stuck_on(*node)).then(|| case.mark(start))
     })
 }

@@ -39,10 +39,14 @@ pub(super) fn both_marks(violation: &Violation, scene: Scene<'_>) -> Option<Mark
     let lost: &LostMark = violation.detail()?;
     let slot = lost.history.slot;
     let (_, node) = scene.find_running(lost.node)?;
-    let has_both = lost.mark == SlotMark::Importing && node.migrating().iter().any(|(open, _)| *open == slot);
     let start =
         scene.records_since(lost.place, lost.set_ns).rfind(|it| matches!(it.event, Event::Started { .. }))?;
-    has_both.then(|| Mark::of(start).for_slot(slot))
+    // An operator may have cleared the other mark since the start.
+    let later = lost.history.steps_at(lost.place).take_while(|it| it.at_ns > start.at_ns);
+    let first = later.last().map(|it| &it.event);
+    let has_migrated = matches!(first, Some(Event::SlotClosed { mark: SlotMark::Migrating, .. }))
+        || node.migrating().iter().any(|(open, _)| *open == slot);
+    (lost.mark == SlotMark::Importing && has_migrated).then(|| Mark::of(start).for_slot(slot))
 }
 
 pub(super) fn dissolved_shard(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {

@@ -216,6 +216,13 @@ fn mig_8_an_assignment_by_hand_fails() {
             .at(1, Event::Crashed)
             .restarts(1);
     });
+    for end in [Event::Crashed, Event::PoweredOff] {
+        explains_circle(Version::Redis8, "SL-04", &|it| {
+            it.bench.world.places[1].config_unsynced = false;
+            it.moves(1, (0, 1), (1, 2), Command).at(1, end.clone());
+            it.moves(0, (0, 1), (1, 2), Command).restarts(1);
+        });
+    }
     explains("SL-04", &["L1"], &|it| {
         it.bench.world.everywhere(|view| view.set_epoch(node(0), Epoch(5)));
         it.believes(1, 1).moves(1, (0, 5), (1, 2), Command);
@@ -284,6 +291,13 @@ fn nc_5_an_owner_vanishes_with_its_own_slots() {
         it.at(2, Event::Started { node: node(9), fresh: true });
     };
     assert_eq!(tell(Version::Redis70, 0, "L11", &events), "? NC-02");
+    let after_a_rival = |it: &mut Story| {
+        it.believes(0, NOBODY).moves(1, (0, 1), (1, 2), Claim).moves(1, (1, 2), (0, 3), Claim);
+        it.view(1).release_slots();
+        it.bench.rename(0, 9);
+        it.at(0, Event::Started { node: node(9), fresh: true });
+    };
+    assert!(tell(Version::Redis70, 0, "L11", &after_a_rival).contains("NC-02"));
 }
 
 #[test]
@@ -397,6 +411,9 @@ fn mig_10_one_end_of_a_migration_loses_its_mark() {
     explains("both-marks", &["L11"], &|it| {
         let slot = Slot::new(it.slot).expect("a slot");
         half_open(it).restarts(1).view(1).migrating.insert(slot, node(2));
+    });
+    explains("both-marks", &["L11"], &|it| {
+        _ = half_open(it).restarts(1).closes(1, Migrating, CloseCause::Given)
     });
     explains_in(Version::Valkey91, "dissolved-shard", &["L11"], &|it| {
         half_open(it).closes(1, Importing, CloseCause::Demoted).view(1).follow(node(1), node(2));
