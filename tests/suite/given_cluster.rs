@@ -127,6 +127,28 @@ fn a_cluster_or_a_client_that_never_works_does_not_pass() {
 
 #[test]
 #[ignore = "slow"]
+fn the_examination_allows_only_the_errors_that_the_plan_gives_a_reason_for() {
+    let given = quick(json!({ "settings": { "min-replicas-to-write": 2 } }));
+    let results = |refuses_otherwise: bool| {
+        let mut held = Vec::new();
+        for seed in 1..=4 {
+            let mut drawn = plan(&given, seed);
+            if refuses_otherwise {
+                drawn.cluster.settings.push(("rename-command".to_owned(), "SET \"\"".to_owned()));
+            }
+            let expectations = run(&drawn, seed).expectations;
+            held.extend(
+                expectations.iter().filter(|it| it.text.contains("examination")).filter_map(|it| it.held()),
+            );
+        }
+        held.dedup();
+        held
+    };
+    assert_eq!([results(false), results(true)], [[true], [false]]);
+}
+
+#[test]
+#[ignore = "slow"]
 fn missing_safeguards_are_found_on_the_given_cluster() {
     for (rule, invariant) in [("fail-ends", "L5"), ("manual-failover-ends", "L7")] {
         let given = quick(json!({ "without": [rule], "settings": { "appendonly": "yes" } }));

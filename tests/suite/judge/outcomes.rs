@@ -3,7 +3,7 @@
 use rcsim_observe::Summary;
 use rcsim_observe::summary::Verdict;
 use rcsim_runner::{JudgedRun, Keep, Options};
-use rcsim_scenario::{RunEnd, Scenario};
+use rcsim_scenario::{Origin, RunEnd, Scenario};
 
 use super::{findings, run};
 
@@ -242,7 +242,9 @@ fn generated_runs_are_judged_and_their_written_plans_replay_them() {
         assert_eq!(rcsim_runner::run(&plan, &options).fingerprint, summary.fingerprint, "seed {seed}");
         let is_too_short = |it: &rcsim_observe::Unjudged| it.missing_ns.is_some();
         assert!(!summary.judgement().unjudged.iter().any(is_too_short), "seed {seed}");
-        if plan.end() == RunEnd::Timeline {
+        // A crossed plan also ends with its timeline, and may end in an outage.
+        let is_examined = plan.timeline.iter().any(|it| it.origin == Origin::Drill("examination".to_owned()));
+        if plan.end() == RunEnd::Timeline && !is_examined {
             drills += 1;
             assert!(summary.ending.outages.is_empty(), "the drills of seed {seed} leave a cluster to judge");
         }

@@ -72,7 +72,7 @@ fn a_replica_that_its_master_keeps_refusing_does_not_pass() {
 #[test]
 #[ignore = "slow"]
 fn a_drill_does_not_expect_all_views_to_agree_while_the_ends_of_a_move_are_cut_apart() {
-    let search = ["explore", "--seed", "91", "--seeds", "1", "--set", "cluster.version=valkey-8.1"];
+    let search = ["explore", "--seed", "81", "--seeds", "1", "--set", "cluster.version=valkey-8.1"];
     let ended = crate::binary::rcsim(&search);
     assert_eq!(ended.code, 0, "{}", ended.stdout);
 

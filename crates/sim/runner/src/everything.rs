@@ -12,7 +12,7 @@
 //! |---|---|
 //! | [`dice`], [`themes`] | random values of the usual forms, and the ranges from which scenarios are drawn |
 //! | [`setup`], [`given_cluster`], [`busy_slots`] | a drawn cluster and the user's, and the slots that their clients write to |
-//! | [`crossed`], [`features`], [`examination`] | plans that fit any cluster, what they add to a drawn one, and their end |
+//! | [`crossed`], [`features`], [`other_keys`], [`examination`] | plans that fit any cluster, what they add to one, and their end |
 //! | [`actions`] | actions and expectations with the defaults of a file |
 //! | [`script`] | the timeline under construction, and the choice of victims |
 //! | [`episodes`] | the table of all episodes, and their sequence |
@@ -41,6 +41,7 @@ mod features;
 mod given_cluster;
 mod known_settings;
 mod operations;
+mod other_keys;
 mod own_meet;
 mod races;
 mod redirects;

@@ -7,11 +7,11 @@ use rcsim_scenario::{ClientSpec, Count, Expectation, NemesisFault, State};
 
 use super::actions::{LinkFault, command, event, host, is_in, restart};
 use super::dice::ms;
-use super::episodes::{Episode, FILES, ROLE_CHANGE};
+use super::episodes::{CHANGES, Episode, FILES, PLANNED_MOVE, ROLE_CHANGE};
 use super::script::{Fork, Script};
 use super::setup::Setup;
 use super::themes::{ATOMIC_THEMES, Sequence, THEMES, Theme};
-use super::{admin, ambushes, examination, features, shifts};
+use super::{admin, ambushes, examination, features, other_keys, shifts, slips};
 use crate::random_fault::FaultGenerator;
 
 /// Procedures that no theme of the model has, with their weights.
@@ -20,6 +20,7 @@ const OWN_PROCEDURES: &[(usize, Episode)] = &[
     (2, Episode { add: change_setting, causes: &[] }),
     (1, Episode { add: admin::switch_aof, causes: FILES }),
     (1, Episode { add: features::limit_memory, causes: &[] }),
+    (1, Episode { add: features::restart_without_permissions, causes: &[] }),
 ];
 
 /// Adds the rounds, the repairs and the examination.
@@ -32,7 +33,7 @@ pub(super) fn draw(script: &mut Script<'_, '_>) {
     }
     script.repair_with(restart(host("all")));
     script.repair_with(command(host("all"), &["CLIENT", "UNPAUSE"]));
-    for _ in 0..script.dice.pick(&[1, 2, 2, 3]) {
+    for _ in 0..script.dice.pick(&[2, 2, 3, 4]) {
         add_round(script);
     }
     script.send_repairs();
@@ -55,17 +56,28 @@ fn demand_served_clients(script: &mut Script<'_, '_>) {
 }
 
 fn add_round(script: &mut Script<'_, '_>) {
-    if script.dice.one_in(2) {
-        features::write_other_keys(script);
+    if !script.dice.one_in(4) {
+        other_keys::write(script);
+    }
+    if script.dice.one_in(12) {
+        features::nearly_fill_memory(script);
     }
     let fork = script.fork();
     let procedure = draw_procedure(script);
+    let first_entry = script.timeline_length();
     (procedure.add)(script);
-    let timeout_ms = script.setup.timeout_ms;
-    if !script.dice.one_in(3) {
-        let length_ms = script.dice.on_log_scale(300, 5 * timeout_ms);
-        script.hold_open(&fork, length_ms);
+    // The other plans for binaries have slips, and steer them around the known bugs of real servers.
+    if !script.setup.has_binaries() && script.dice.one_in(4) {
+        slips::make_slip(script, first_entry);
     }
+    let timeout_ms = script.setup.timeout_ms;
+    // Half of the holds outlast a failover.
+    let hold_ms = if script.dice.one_in(2) {
+        5 * timeout_ms
+    } else {
+        script.dice.on_log_scale(300, 5 * timeout_ms + 300)
+    };
+    let hold = if script.dice.one_in(4) { None } else { script.hold_open(&fork, hold_ms) };
     // Entries that name a role instead of a node are about the busy shard.
     let mut cast = script.nodes_named_since(&fork);
     if cast.len() < 2 {
@@ -75,10 +87,17 @@ fn add_round(script: &mut Script<'_, '_>) {
     if script.setup.members() > 1 && script.dice.one_in(3) {
         slow_down(script, &fork, &cast, procedure, length_ms);
     }
-    for _ in 0..script.dice.pick(&[1, 1, 2]) {
+    if let Some(hold) = &hold {
+        script.beside(hold, &|script| {
+            let delay_ms = script.dice.on_log_scale(1, 300);
+            script.wait(delay_ms);
+            intrude(script, &cast, procedure);
+        });
+    }
+    for _ in 0..script.dice.pick(&[1, 1, 2]) - u32::from(hold.is_some()) {
         script.beside(&fork, &|script| {
             choose_moment(script, procedure, length_ms);
-            intrude(script, &cast);
+            intrude(script, &cast, procedure);
         });
     }
     let gap_ms = script.dice.on_log_scale(300, 4 * timeout_ms + 300);
@@ -87,13 +106,17 @@ fn add_round(script: &mut Script<'_, '_>) {
 
 fn draw_procedure(script: &mut Script<'_, '_>) -> Episode {
     let setup = script.setup;
-    match script.dice.between(0, 5) {
+    match script.dice.between(0, 6) {
+        // No other procedure has as many steps to stop between.
+        6 if setup.masters > 1 => PLANNED_MOVE,
         0..=3 => {
             let atomic = if setup.atomic_dialect.is_some() { ATOMIC_THEMES } else { &[] };
-            let themes =
-                Vec::from_iter(THEMES.iter().chain(atomic).copied().filter(|(_, it)| fits(it, setup)));
-            let theme = script.dice.pick_weighted(&themes);
-            script.dice.pick(theme.episodes)
+            let themes = THEMES.iter().chain(atomic).filter(|(_, it)| fits(it, setup));
+            let episodes = Vec::from_iter(themes.flat_map(|(_, theme)| theme.episodes).copied());
+            let is_possible = |(_, change): &(usize, &[&str])| episodes.iter().any(|it| it.causes == *change);
+            let change =
+                script.dice.pick_weighted(&Vec::from_iter(CHANGES.iter().copied().filter(is_possible)));
+            script.dice.pick(&Vec::from_iter(episodes.into_iter().filter(|it| it.causes == change)))
         }
         4 => script.dice.pick_weighted(OWN_PROCEDURES),
         _ => Episode { add: script.dice.pick_weighted(admin::TIDY), causes: &[] },
@@ -144,18 +167,41 @@ fn choose_moment(script: &mut Script<'_, '_>, procedure: Episode, length_ms: u64
     }
 }
 
-fn intrude(script: &mut Script<'_, '_>, cast: &[String]) {
+fn intrude(script: &mut Script<'_, '_>, cast: &[String], procedure: Episode) {
     let victim = script.dice.pick(cast);
-    match script.dice.between(0, 6) {
+    match script.dice.between(0, 10) {
         0..=3 => add_fault(script, &victim),
-        4 => {
+        4 => separate(script, &victim, cast),
+        5 | 6 => {
             let pause = format!("CLIENT PAUSE {} WRITE", script.dice.on_log_scale(50, 2000));
-            let lines = ["BGSAVE", "BGREWRITEAOF", "CLIENT KILL TYPE replica", "CLUSTER BUMPEPOCH", &pause];
+            let lines = [
+                "BGSAVE",
+                "BGREWRITEAOF",
+                "CLIENT KILL TYPE replica",
+                "CLUSTER BUMPEPOCH",
+                "CLIENT UNPAUSE",
+                &pause,
+            ];
             let line = script.dice.pick(&lines);
             script.command(&victim, line);
         }
+        7 => other_keys::write(script),
+        // The same procedure then has two objects at once, such as two open slots or two forgotten nodes.
+        8 => (procedure.add)(script),
         _ => (draw_procedure(script).add)(script),
     }
+}
+
+/// Breaks the connections between two nodes of the procedure, which the nemesis would rarely pick as a pair.
+fn separate(script: &mut Script<'_, '_>, victim: &str, cast: &[String]) {
+    let others = Vec::from_iter(cast.iter().filter(|node| *node != victim));
+    if others.is_empty() {
+        return add_fault(script, victim);
+    }
+    let other = script.dice.pick(&others);
+    let fault = script.dice.pick(&[LinkFault::reset, LinkFault::reset_and_refuse])();
+    let length_ms = script.dice.on_log_scale(5, 3 * script.setup.timeout_ms + 5);
+    script.add_for(fault.between(victim, other), length_ms);
 }
 
 /// A fault that is too short to be noticed, lasts a few node timeouts, or outlasts the replication timeout too.
@@ -174,9 +220,9 @@ fn add_fault(script: &mut Script<'_, '_>, victim: &str) {
         2 | 3 => script.dice.between(setup.timeout_ms, 4 * setup.timeout_ms),
         _ => script.length_ms(),
     };
-    // A power loss shows what a procedure has left unsynced, so it counts twice.
-    let kinds =
-        Vec::from_iter(NemesisFault::ALL.iter().map(|(kind, _)| *kind).chain([NemesisFault::PowerOff]));
+    // The faults that silence a node change the most, and a power loss also shows what a procedure has left unsynced.
+    let silencing = [NemesisFault::PowerOff, NemesisFault::Crash, NemesisFault::Stop, NemesisFault::Pause];
+    let kinds = Vec::from_iter(NemesisFault::ALL.iter().map(|(kind, _)| *kind).chain(silencing));
     let kind = script.dice.pick(&kinds);
     let victims = Vec::from_iter(nodes.iter().position(|node| node == victim));
     if let Some(fault) = generator.generate(kind, &victims, ms(length_ms), script.dice.choices()) {

@@ -57,7 +57,6 @@ pub(super) const FAILOVER: &[Drill] = drills![
     2 manual_failovers::hand_over_at_second_attempt,
     1 manual_failovers::take_over,
     2 failovers::cut_master_from_voters,
-    1 restarts::restart_cluster,
     1 replication::interrupt_replica,
     1 slots::move_slot,
     1 membership::change_master,
@@ -69,7 +68,6 @@ pub(super) const DETECTION: &[Drill] = drills![
     2 detection::lose_reporter,
     3 detection::isolate_shard,
     3 restarts::interrupt_shard,
-    1 restarts::restart_cluster,
 ];
 
 pub(super) const REPLICA_MIGRATION: &[Drill] = drills![
@@ -86,7 +84,6 @@ pub(super) const SLOT: &[Drill] = drills![
     2 slots::reassign_empty_slot,
     4 slots::add_master,
     2 mistakes::make_mistakes,
-    2 restarts::restart_cluster,
     1 persistence::restart_master,
     1 manual_failovers::hand_over,
     1 failovers::lose_master,
@@ -102,7 +99,6 @@ pub(super) const MEMBERSHIP: &[Drill] = drills![
     1 membership::publish,
     2 slots::add_master,
     1 mistakes::make_mistakes,
-    2 restarts::restart_cluster,
     1 restarts::shut_down_master,
     1 replication::interrupt_replica,
     2 failovers::lose_master,
@@ -128,7 +124,6 @@ pub(super) const DATA: &[Drill] = drills![
     1 persistence::fail_fsync,
     1 restarts::shut_down_master,
     1 restarts::cancel_shutdown,
-    1 restarts::restart_cluster,
     2 manual_failovers::hand_over,
     2 manual_failovers::hand_over_to_lagging_replica,
     3 manual_failovers::take_over,

@@ -51,6 +51,19 @@ const SLOT_MOVE: &[&str] =
 const ATOMIC_SLOT_MOVE: &[&str] = &["slot-migration", "slot-migration-failed", "slots-moved"];
 pub(super) const FILES: &[&str] = &["aof-rewritten", "rdb-saved"];
 
+/// The kinds of change with their weights in crossed plans.
+pub(super) const CHANGES: &[(usize, &[&str])] = &[
+    (4, SLOT_MOVE),
+    (3, ATOMIC_SLOT_MOVE),
+    (4, HANDOVER),
+    (4, FAILOVER),
+    (3, MEMBERSHIP),
+    (3, RESTART),
+    (3, FILES),
+    (2, ROLE_CHANGE),
+    (1, EPOCH_CHANGE),
+];
+
 pub(super) const CRASH: Episode = Episode { add: faults::crash, causes: FAILOVER };
 pub(super) const POWER_OFF: Episode = Episode { add: faults::power_off, causes: FAILOVER };
 pub(super) const QUICK_RESTART: Episode = Episode { add: faults::quick_restart, causes: RESTART };

@@ -5,7 +5,7 @@
 //! restart must keep. Each step waits for a healthy cluster, so none runs in one that has not recovered.
 
 use rcsim_protocol::key_slot;
-use rcsim_scenario::{Action, Aim, FaultTimes, MemberRole, Origin, State, Target};
+use rcsim_scenario::{Action, Aim, Entry, FaultTimes, MemberRole, Origin, State, Target};
 
 use super::actions::{Interruption, event, host, restart, states, stop};
 use super::script::Script;
@@ -13,8 +13,16 @@ use super::script::Script;
 const HEALTHY: [State; 5] =
     [State::Converged, State::ClusterOk, State::SlotsCovered, State::ReplicasAttached, State::EpochsDistinct];
 
-/// With one of these settings, a healthy master may rightly refuse a write or a script.
-const RESTRICTIONS: [&str; 5] = ["min-replicas-to-write", "maxmemory", "user", "aclfile", "rename-command"];
+/// The settings with which a healthy master may refuse a command, each with the errors that it may then return.
+const RESTRICTIONS: [(&str, &[&str]); 5] = [
+    ("min-replicas-to-write", &["NOREPLICAS"]),
+    ("maxmemory", &["OOM"]),
+    ("user", ACL_ERRORS),
+    ("aclfile", ACL_ERRORS),
+    ("rename-command", &["[Uu]nknown"]),
+];
+/// A script's error has no code of its own in all versions.
+const ACL_ERRORS: &[&str] = &["NOAUTH", "NOPERM", "ACL", "can.t run"];
 
 /// The most shards that a plan examines. Each seed has another busy shard, and so examines others.
 const MOST_SHARDS: usize = 4;
@@ -24,9 +32,9 @@ const RESHARDED_SLOTS: u16 = 16;
 const SLOWEST_BYTES_PER_MS: u64 = 15_000;
 
 /// A key in a slot that no procedure has opened, and the target that selects the present owner of that slot.
-struct Probe {
-    key: String,
-    master: String,
+pub(super) struct Probe {
+    pub(super) key: String,
+    pub(super) master: String,
 }
 
 pub(super) fn add(script: &mut Script<'_, '_>) {
@@ -63,7 +71,7 @@ fn load_ms(script: &Script<'_, '_>) -> u64 {
 }
 
 /// One probe for each of the first shards that has a slot to spare.
-fn probes(script: &Script<'_, '_>) -> Vec<Probe> {
+pub(super) fn probes(script: &Script<'_, '_>) -> Vec<Probe> {
     let setup = script.setup;
     let members = script.scenario().cluster.members();
     let probe = |shard: &Vec<String>| {
@@ -92,45 +100,63 @@ fn await_health(script: &mut Script<'_, '_>) {
 
 /// Asks all nodes, because roles and slots may have moved. A master may still pause writes after a migration or a failover.
 fn serve(script: &mut Script<'_, '_>, probes: &[Probe]) {
-    let nodes = script.setup.node_names();
-    let addresses =
-        Vec::from_iter(nodes.iter().map(|node| format!("'{node} -p {}'", script.setup.port(node))));
     let keys = Vec::from_iter(probes.iter().map(|probe| probe.key.as_str()));
     // A replica may still take a dead link for a working one, or migrate to another master while WAIT waits.
     let wait_ms = resync_ms(script);
     let limit_s = wait_ms / 1000 + 30;
+    // A manual failover from the rounds can still end in the middle of a probe, so a probe that fails is repeated once.
+    // A node checks permissions before it redirects, so a read must show that an allowed error comes from the key's owner.
     let source = format!(
-        "cli() {{ timeout {limit_s} redis-cli -h $node \"$@\" 2>&1; }}; fail() {{ echo \"$1\"; exit 1; }}; \
+        "cli() {{ timeout {limit_s} redis-cli -h $node \"$@\" 2>&1; }}; allowed() {{ {}; }}; \
          replicas() {{ cli CLUSTER REPLICAS $(cli CLUSTER MYID) | grep -c 'slave.* connected'; }}; \
-         for key in {}; do owner=; for node in {}; do \
-         test \"$(cli SET $key 1)\" = OK || continue; owner=$node; \
-         reply=$(cli EVAL \"return redis.call('SET', KEYS[1], 2)\" 1 $key); \
-         test \"$reply\" = OK || fail \"a script on $node returned $reply\"; \
+         owns() {{ ! cli EXISTS $key | grep -qE 'MOVED|CLUSTERDOWN'; }}; \
+         probe() {{ fault=\"no node accepts a write to $key\"; for node in {}; do \
+         reply=$(cli SET $key 1); allowed \"$reply\" && owns && fault=; test \"$reply\" = OK || continue; \
+         reply=$(cli EVAL \"return redis.call('SET', KEYS[1], 2)\" 1 $key); fault=\"a script on $node returned $reply\"; \
+         test \"$reply\" = OK || allowed \"$reply\" || return 1; \
          count=$(replicas); \
-         acks=$(printf \"SET $key 3\\nWAIT $count {wait_ms}\\n\" | cli | tail -n 1); \
-         test \"$acks\" -ge $count || test \"$acks\" -ge $(replicas) || \
-         fail \"WAIT on $node returned $acks of $count replicas\"; \
-         break; done; test -n \"$owner\" || fail \"no node accepts a write to $key\"; done",
-        keys.join(" "),
-        addresses.join(" ")
+         acks=$(printf \"SET $key 3\\nWAIT $count {wait_ms}\\n\" | cli | grep . | tail -n 1); \
+         fault=\"WAIT on $node returned $acks of $count replicas\"; \
+         allowed \"$acks\" || test \"$acks\" -ge $count || test \"$acks\" -ge $(replicas); return; \
+         done; test -z \"$fault\"; }}; \
+         for key in {}; do probe || {{ sleep 2; probe; }} || {{ echo \"$fault\"; exit 1; }}; done",
+        match allowed_errors(script).join("|").as_str() {
+            "" => "false".to_owned(),
+            errors => format!("echo \"$1\" | grep -qE '{errors}'"),
+        },
+        addresses(script),
+        keys.join(" ")
     );
-    let must_serve = must_serve(script);
     await_health(script);
     let id = script.shell(&source);
     let last = script.timeline_length() - 1;
     if let Action::Script { exit, .. } = script.action_mut(last) {
-        *exit = must_serve.then_some(0);
+        *exit = Some(0);
     }
-    script.start_after_end_of(&id, 10_000 + 500 * nodes.len() as u64);
+    script.start_after_end_of(&id, 10_000 + 500 * script.setup.node_names().len() as u64);
 }
 
-/// Whether a healthy master has no reason to refuse a write. After a failed save it may have one for minutes, and S39 judges that.
-fn must_serve(script: &Script<'_, '_>) -> bool {
+/// One word of a shell for each node, with what follows `redis-cli -h`.
+pub(super) fn addresses(script: &Script<'_, '_>) -> String {
+    let address = |node: &String| format!("'{node} -p {}'", script.setup.port(node));
+    Vec::from_iter(script.setup.node_names().iter().map(address)).join(" ")
+}
+
+/// The errors for which this plan gives a healthy master a reason, as regular expressions.
+fn allowed_errors(script: &Script<'_, '_>) -> Vec<&'static str> {
     let setup = script.setup;
-    let is_restricted = |name: &&str| setup.is_given(name) || setup.setting(name).is_some();
-    let mut entries = script.scenario().timeline.iter();
-    !RESTRICTIONS.iter().any(is_restricted)
-        && !entries.any(|entry| matches!(entry.action, Action::Disk { .. }) || entry.aim == Some(Aim::Child))
+    let timeline = &script.scenario().timeline;
+    let is_set = |name: &str| {
+        let mut of_restarts = timeline.iter().flat_map(|entry| &entry.restart_change.settings);
+        setup.is_given(name) || setup.setting(name).is_some() || of_restarts.any(|(other, _)| other == name)
+    };
+    let restrictions = RESTRICTIONS.iter().filter(|(name, _)| is_set(name));
+    let mut errors = Vec::from_iter(restrictions.flat_map(|(_, errors)| *errors).copied());
+    // After a failed save, a master may refuse writes for minutes. S39 judges whether it still has a reason.
+    let may_fail_save =
+        |entry: &Entry| matches!(entry.action, Action::Disk { .. }) || entry.aim == Some(Aim::Child);
+    errors.extend(timeline.iter().any(may_fail_save).then_some("MISCONF"));
+    errors
 }
 
 fn hand_over(script: &mut Script<'_, '_>, masters: &[String]) {
@@ -163,9 +189,16 @@ fn replace_masters(script: &mut Script<'_, '_>, masters: &[String]) {
 }
 
 fn restart_all(script: &mut Script<'_, '_>, _: &[String]) {
-    let end = script.dice.pick::<Interruption>(&[stop, stop, Action::Crash, Action::PowerOff]);
+    let end = script.dice.pick::<Interruption>(&[stop, Action::Crash, Action::PowerOff]);
     await_health(script);
-    script.add_for(end(Target::All), 20);
+    // A host often loses its power right after its server has shut down, which must then have synced its files.
+    if script.dice.one_in(3) {
+        script.add(stop(Target::All));
+        script.wait(1000);
+        script.add_for(Action::PowerOff(Target::All), 20);
+    } else {
+        script.add_for(end(Target::All), 20);
+    }
     script.start_when(event("started", None, None), 11_000);
     script.mark();
 }

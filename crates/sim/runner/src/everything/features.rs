@@ -1,15 +1,16 @@
 //! The features of a crossed plan. Each is drawn by itself, so that any two of them meet.
 
 use rcsim_protocol::Change;
-use rcsim_scenario::{Action, Scenario, Session, Wait, WaitAof};
+use rcsim_scenario::{Action, RestartChange, Scenario, Wait, WaitAof};
 
-use super::actions::host;
+use super::actions::{command, host};
 use super::admin::set_for_a_while;
 use super::dice::{Dice, ms};
+use super::examination;
 use super::script::Script;
 use super::setup::{Setup, overwrite};
 
-const DATABASES: &str = "cluster-databases";
+pub(super) const DATABASES: &str = "cluster-databases";
 
 /// Adds settings to a drawn cluster, and waits to its clients.
 pub(super) fn add_to_cluster(setup: &Setup, scenario: &mut Scenario, dice: &mut Dice<'_>) {
@@ -54,19 +55,43 @@ pub(super) fn limit_memory(script: &mut Script<'_, '_>) {
     set_for_a_while(script, "all", "maxmemory", "0");
 }
 
-/// Writes keys with and without a TTL to the busy slots, in a second database if there is one.
-pub(super) fn write_other_keys(script: &mut Script<'_, '_>) {
-    let has_databases = script.setup.setting(DATABASES).is_some_and(|count| count != "1");
-    let login = script.setup.password.as_ref().map(|it| format!("AUTH {}", rcsim_scenario::shell_quoted(it)));
-    let mut lines = Vec::from_iter(login.into_iter().chain(has_databases.then(|| "SELECT 1".to_owned())));
-    let number = script.entry_count();
-    for slot in [0, 1] {
-        let key = script.setup.busy.key(slot, format!("other{number}"));
-        let ttl_ms = script.dice.on_log_scale(100, 1_000_000);
-        lines.extend([format!("SET {key} 1 PX {ttl_ms}"), format!("HSET {key}:hash field 1")]);
+/// Each master gets keys to evict, and then has room for only a little more until the repairs.
+pub(super) fn nearly_fill_memory(script: &mut Script<'_, '_>) {
+    if ["maxmemory", "maxmemory-policy"].iter().any(|name| script.setup.is_given(name)) {
+        return;
     }
-    let master = host(&script.setup.busy.master());
-    script.add(Action::Session(Session::new(master, &format!("writer{number}"), lines)));
+    let source = "for key = 1, 8 do redis.call('SET', '{' .. KEYS[1] .. '}' .. key, string.rep('x', 10000), 'EX', 100000) end";
+    for probe in examination::probes(script) {
+        script.add(command(host(&probe.master), &["EVAL", source, "1", &probe.key]));
+    }
+    script.wait(100);
+    // The keys of most clients have no TTL, and so stay.
+    set_for_a_while(script, "all", "maxmemory-policy", "volatile-lru");
+    script.repair_with(command(host("all"), &["CONFIG", "SET", "maxmemory", "0"]));
+    let room = script.dice.on_log_scale(1000, 100_000);
+    let id = script.shell(&format!(
+        "for node in {}; do used=$(timeout 1 redis-cli -h $node INFO memory | grep '^used_memory:' | tr -dc 0-9); \
+         test -z \"$used\" || timeout 1 redis-cli -h $node CONFIG SET maxmemory $((used + {room})); done",
+        examination::addresses(script)
+    ));
+    script.start_after_end_of(&id, 2000 * script.setup.members());
+}
+
+/// A master restarts with a default user that may not write, which must not affect what it loads.
+pub(super) fn restart_without_permissions(script: &mut Script<'_, '_>) {
+    if script.setup.setting("user").is_some()
+        || script.setup.is_given("user")
+        || script.setup.password.is_some()
+    {
+        return;
+    }
+    let node = script.master_of(script.roles.busy_shards[0]);
+    let settings = vec![("user".to_owned(), "default on nopass ~* &* +@all -@write".to_owned())];
+    script.add(Action::Crash(host(&node)));
+    script.wait(10);
+    script.restart_with(&node, RestartChange { settings, ..RestartChange::default() });
+    script.wait(500);
+    script.command(&node, "ACL SETUSER default +@all");
 }
 
 fn all_have(setup: &Setup, change: Change) -> bool {

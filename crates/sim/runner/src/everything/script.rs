@@ -377,17 +377,21 @@ impl<'a, 'd> Script<'a, 'd> {
         (self.next, self.last_id, self.now_ms) = main;
     }
 
-    /// Delays one of the later commands since a fork, and all that follow it.
-    pub(super) fn hold_open(&mut self, fork: &Fork, length_ms: u64) {
+    /// Delays one of the later commands since a fork, and all that follow it. Returns the point at which the delay begins.
+    pub(super) fn hold_open(&mut self, fork: &Fork, length_ms: u64) -> Option<Fork> {
         let later = self.commands_since(fork.first_entry + 1);
         if later.is_empty() {
-            return;
+            return None;
         }
-        if let When::Following { after, .. } = &mut self.scenario.timeline[self.dice.pick(&later)].when {
-            *after = after.saturating_add(ms(length_ms));
-            self.now_ms += length_ms;
-            self.end_ms += length_ms;
-        }
+        let index = self.dice.pick(&later);
+        let (earlier, [held, ..]) = self.scenario.timeline.split_at_mut(index) else { return None };
+        let When::Following { since, after, .. } = &mut held.when else { return None };
+        *after = after.saturating_add(ms(length_ms));
+        let now_ms = self.now_ms;
+        self.now_ms += length_ms;
+        self.end_ms += length_ms;
+        let previous = earlier.iter().rfind(|entry| since.contains(&Predecessor::start_of(&entry.id)))?;
+        Some(Fork { id: previous.id.clone(), now_ms, first_entry: index })
     }
 
     /// An estimate of the time from a fork to the end of all entries so far, in ms.

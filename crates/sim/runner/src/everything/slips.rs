@@ -24,7 +24,7 @@ pub(super) fn make_slip(script: &mut Script<'_, '_>, first_entry: usize) {
         choice => {
             let gap_ms = script.dice.on_log_scale(1, 2 * script.setup.timeout_ms) - 1;
             script.wait(gap_ms);
-            let undoing = if choice == 2 { undoing(&action) } else { None };
+            let undoing = if choice == 2 { undoing(&action, &script.setup.name(0, 0)) } else { None };
             script.add(undoing.unwrap_or(action));
         }
     }
@@ -51,18 +51,19 @@ pub(super) fn echo(script: &mut Script<'_, '_>, first_entry: usize) {
     script.add(command(recipient, &Vec::from_iter(words.iter().map(String::as_str))));
 }
 
-/// The command with which an operator would take this one back. `n1` is the first master of the busy slots.
-fn undoing(action: &Action) -> Option<Action> {
+/// The command with which an operator would take this one back. `first` is the first master of the busy slots.
+fn undoing(action: &Action, first: &str) -> Option<Action> {
     let Action::Command { node, argv, .. } = action else { return None };
     let words = Vec::from_iter(argv.iter().map(Argument::to_string));
     let words = Vec::from_iter(words.iter().map(String::as_str));
+    let [id, ip, port] = ["id-of", "ip-of", "port-of"].map(|what| format!("{what}:{first}"));
     let line = match words[..] {
         ["CLUSTER", "SETSLOT", slot, "MIGRATING" | "IMPORTING", ..] => {
             vec!["CLUSTER", "SETSLOT", slot, "STABLE"]
         }
-        ["CLUSTER", "SETSLOT", slot, "NODE", _] => vec!["CLUSTER", "SETSLOT", slot, "NODE", "id-of:n1"],
-        ["CLUSTER", "REPLICATE", _] => vec!["CLUSTER", "REPLICATE", "id-of:n1"],
-        ["CLUSTER", "FAILOVER", ..] => return Some(command(host("n1"), &words)),
+        ["CLUSTER", "SETSLOT", slot, "NODE", _] => vec!["CLUSTER", "SETSLOT", slot, "NODE", &id],
+        ["CLUSTER", "REPLICATE", _] => vec!["CLUSTER", "REPLICATE", &id],
+        ["CLUSTER", "FAILOVER", ..] => return Some(command(host(first), &words)),
         ["CLUSTER", "MEET", address, ..] => {
             let id = address.replace("ip-of:", "id-of:");
             return Some(command(node.clone(), &["CLUSTER", "FORGET", &id]));
@@ -71,7 +72,7 @@ fn undoing(action: &Action) -> Option<Action> {
             let [address, port] = ["ip-of:", "port-of:"].map(|prefix| id.replace("id-of:", prefix));
             return Some(command(node.clone(), &["CLUSTER", "MEET", &address, &port]));
         }
-        ["CLUSTER", "RESET", ..] => vec!["CLUSTER", "MEET", "ip-of:n1", "port-of:n1"],
+        ["CLUSTER", "RESET", ..] => vec!["CLUSTER", "MEET", &ip, &port],
         ["BGSAVE", ..] => vec!["BGSAVE", "CANCEL"],
         _ => return None,
     };

@@ -111,6 +111,17 @@ impl<'a, 'd> Writer<'a, 'd> {
         if parameter.has("optional") && !is_wanted && !self.dice.one_in(3) {
             return;
         }
+        let start = draft.words.len();
+        let keys = draft.keys.len();
+        self.add_values(parameter, draft);
+        // Many commands accept an option twice, and must then still be propagated correctly.
+        let is_option = parameter.has("optional") && parameter.kind == "oneof" && draft.keys.len() == keys;
+        if is_option && self.dice.one_in(8) {
+            draft.words.extend_from_within(start..);
+        }
+    }
+
+    fn add_values(&mut self, parameter: &Parameter, draft: &mut Draft<'_>) {
         for round in 0..if parameter.has("multiple") { draft.repeats } else { 1 } {
             if round == 0 || parameter.has("multiple_token") {
                 draft.words.extend(parameter.token.clone());

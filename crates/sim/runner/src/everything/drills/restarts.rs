@@ -35,21 +35,6 @@ pub(super) fn interrupt_shard(script: &mut Script<'_, '_>, model: &mut Model) {
     script.add(restart(hosts(&nodes)));
 }
 
-/// All nodes shut down or die at the same moment, and must come back as they were.
-pub(super) fn restart_cluster(script: &mut Script<'_, '_>, model: &mut Model) {
-    let nodes = model.nodes();
-    if script.dice.one_in(2) {
-        save_keys(script, &nodes);
-        script.add(Action::Crash(hosts(&nodes)));
-    } else {
-        // Masters would wait for replicas that have gone with their last ACK unsent.
-        script.wait(1100);
-        script.add(stop(hosts(&nodes)));
-    }
-    script.wait(2 * SNAPSHOT_MS);
-    script.add(restart(hosts(&nodes)));
-}
-
 /// A master shuts down in an orderly way, and is back with all its data before it is replaced. It must wait for a
 /// replica that lags (RB-7).
 pub(super) fn shut_down_master(script: &mut Script<'_, '_>, model: &mut Model) {
