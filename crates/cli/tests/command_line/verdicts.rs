@@ -127,7 +127,7 @@ fn a_fault_without_effect_gets_its_one_cause_and_remedy() {
         (
             "",
             r#""network": { "between": ["n1", "n2"], "messages": ["ping"], "loss": "1/1000000" }, "for": "3s""#,
-            "it hit none of the ping messages: make it longer or stronger",
+            "it did not hit ping messages: make it longer or stronger",
         ),
     ];
     for (before, fault, expected) in cases {

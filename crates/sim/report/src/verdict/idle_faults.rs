@@ -348,7 +348,7 @@ fn network_fault(run: &Summary, fault: &FaultLedger, start: Option<usize>) -> (S
         }
         // Packets may have crossed a link with a low rate of loss, and none was dropped. The ledger counts only those hit.
         (None, Some(messages)) => {
-            (format!("it hit none of the {messages}"), "make it longer or stronger, or name other messages")
+            (format!("it did not hit {messages}"), "make it longer or stronger, or name other messages")
         }
         (None, None) if fault.kind == Some(ActionKind::Network) => {
             ("it hit no packet while it lasted".to_owned(), "make it longer or stronger")
