@@ -9,40 +9,88 @@ from __future__ import annotations
 
 import argparse
 import json
+import math
 import os
 import subprocess
 import sys
 import tempfile
+from dataclasses import dataclass, field
 from pathlib import Path
 
 # A sweep does not stop at its first failure, so the seeds are run in batches.
-BATCH = 100
+BATCH = 20
 USAGE_ERROR = 2
 PROOFS = Path(__file__).parent.parent / "tests/data/planted-bugs/proofs.jsonl"
 
 
-def failing_seeds(rcsim: str, bug: int, seeds: range) -> list[int]:
-    """The seeds that do not pass with this bug; bug 0 is none."""
-    with tempfile.TemporaryDirectory() as folder:
-        out = Path(folder) / "sweep"
-        options = ["--seed", str(seeds.start), "--seeds", str(len(seeds)), "--jobs", "1", "--out", str(out)]
-        options += ["--set", "version=redis-7.0"]
-        environment = {**os.environ, "RCSIM_BUG": str(bug)}
-        sweep = subprocess.run([rcsim, "explore", *options], env=environment, capture_output=True, check=False)
-        if sweep.returncode == USAGE_ERROR:
-            sys.stderr.buffer.write(sweep.stderr)
-            sys.exit(USAGE_ERROR)
-        results = [json.loads(line) for line in (out / "results.jsonl").read_text().splitlines()]
-    return sorted(int(result["seed"]) for result in results if result["verdict"] != "passed")
+@dataclass
+class Result:
+    """The result of one seed."""
+
+    passed: bool
+    fingerprint: str | None
 
 
-def first_find(rcsim: str, bug: int, seeds: range) -> int | None:
-    """The first seed that fails only with this bug."""
-    for start in range(0, len(seeds), BATCH):
-        for seed in failing_seeds(rcsim, bug, seeds[start : start + BATCH]):
-            if not failing_seeds(rcsim, 0, range(seed, seed + 1)):
-                return seed
-    return None
+@dataclass
+class Outcome:
+    """How far a search has come with one bug."""
+
+    is_reached: bool = False
+    has_changed: bool = False
+    seed: int | None = None
+    seconds: float = 0
+
+
+@dataclass
+class Search:
+    """A sweep of one build, with a limit on the seeds and on the processor time for each bug."""
+
+    rcsim: str
+    options: list[str]
+    seeds: range
+    seconds: float
+    # The results without a bug, which all bugs share.
+    unchanged: dict[int, Result] = field(default_factory=dict)
+
+    def sweep(self, bug: int, seeds: range, reached: Path) -> dict[int, Result]:
+        """The result of each seed with this bug; bug 0 is none. The node creates `reached` when it comes to the bug."""
+        with tempfile.TemporaryDirectory() as folder:
+            out = Path(folder) / "sweep"
+            options = ["--seed", str(seeds.start), "--seeds", str(len(seeds)), "--jobs", "1", "--out", str(out)]
+            environment = {**os.environ, "RCSIM_BUG": str(bug), "RCSIM_REACHED": str(reached)}
+            command = [self.rcsim, "explore", *self.options, *options]
+            sweep = subprocess.run(command, env=environment, capture_output=True, check=False)
+            if sweep.returncode == USAGE_ERROR:
+                sys.stderr.buffer.write(sweep.stderr)
+                sys.exit(USAGE_ERROR)
+            lines = [json.loads(line) for line in (out / "results.jsonl").read_text().splitlines()]
+        return {int(it["seed"]): Result(it["verdict"] == "passed", it.get("fingerprint")) for it in lines}
+
+    def look_for(self, bug: int) -> Outcome:
+        """Sweeps until a seed fails only with this bug, or a limit is reached."""
+        outcome = Outcome()
+        with tempfile.TemporaryDirectory() as folder:
+            reached = Path(folder) / "reached"
+            for start in range(0, len(self.seeds), BATCH):
+                if outcome.seed is not None or outcome.seconds >= self.seconds:
+                    break
+                batch = self.seeds[start : start + BATCH]
+                if batch.start not in self.unchanged:
+                    self.unchanged.update(self.sweep(0, batch, reached))
+                before = processor_seconds()
+                results = self.sweep(bug, batch, reached)
+                outcome.seconds += processor_seconds() - before
+                outcome.has_changed |= any(it != self.unchanged[seed] for seed, it in results.items())
+                finds = [seed for seed, it in results.items() if not it.passed and self.unchanged[seed].passed]
+                outcome.seed = min(finds, default=None)
+            outcome.is_reached = reached.exists() or outcome.has_changed
+        return outcome
+
+
+def processor_seconds() -> float:
+    """The processor time of all child processes that have ended."""
+    times = os.times()
+    return times.children_user + times.children_system
 
 
 def violated_invariants(rcsim: str, bug: int, proof: str, end: str | None) -> set[str]:
@@ -74,6 +122,9 @@ def main() -> None:
     parser.add_argument("rcsim", help="an rcsim that was built with bugs.patch")
     parser.add_argument("--seed", type=int, default=1, help="the first seed")
     parser.add_argument("--seeds", type=int, default=600, help="the most seeds for each bug")
+    parser.add_argument("--seconds", type=float, default=math.inf, help="the most processor time for each bug")
+    parser.add_argument("--scenario", help="a scenario to sweep instead of the default search")
+    parser.add_argument("--version", default="redis-7.0", help="the model to search")
     parser.add_argument("--proofs", action="store_true", help="run the proofs instead of a search")
     parser.add_argument("bugs", type=int, nargs="+", help="the numbers of the bugs")
     arguments = parser.parse_args()
@@ -81,13 +132,23 @@ def main() -> None:
         run_proofs(arguments.rcsim, arguments.bugs)
         return
     seeds = range(arguments.seed, arguments.seed + arguments.seeds)
-    found = 0
+    options = [*([arguments.scenario] if arguments.scenario else []), "--set", f"version={arguments.version}"]
+    search = Search(arguments.rcsim, options, seeds, arguments.seconds)
+    outcomes = []
     for bug in arguments.bugs:
-        seed = first_find(arguments.rcsim, bug, seeds)
-        found += seed is not None
-        result = "not found" if seed is None else f"found after {seed - seeds.start + 1} seeds"
-        print(f"bug {bug}: {result}", flush=True)
-    print(f"{found} of {len(arguments.bugs)} found")
+        outcome = search.look_for(bug)
+        outcomes.append(outcome)
+        if outcome.seed is not None:
+            result = f"found after {outcome.seed - seeds.start + 1} seeds"
+        elif outcome.has_changed:
+            result = "not found, but it changed a run"
+        else:
+            result = "reached without an effect" if outcome.is_reached else "not found"
+        print(f"bug {bug}: {result} ({outcome.seconds:.1f} s)", flush=True)
+    reached = sum(it.is_reached for it in outcomes)
+    changed = sum(it.has_changed for it in outcomes)
+    found = sum(it.seed is not None for it in outcomes)
+    print(f"{found} of {len(outcomes)} found; {reached} were reached, and {changed} changed a run")
 
 
 if __name__ == "__main__":
