@@ -151,13 +151,9 @@ fn find_temporary_id(node: NodeIx, evidence: &Evidence<'_>) -> Option<NodeIx> {
     };
     // Several handshakes with one address cannot be told apart by their connections.
     let twin_of = |peer: NodeIx| {
-        // The entry for which the link was taken may have lost that address, by the answer on its real link.
-        let entry = evidence.before.get(peer)?;
-        let address = if entry.flags.any(NodeFlags::NOADDR) {
-            evidence.after.get(node)?.address
-        } else {
-            entry.address
-        };
+        // The entry for which the link was taken may be gone or have lost that address, by the answer on its real link.
+        let entry = evidence.before.get(peer).filter(|it| !it.flags.any(NodeFlags::NOADDR));
+        let address = entry.or_else(|| evidence.after.get(node))?.address;
         evidence.before.peers().filter(|it| it.address == address).map(|it| it.node).find(has_ended)
     };
     answered_as.find_map(|peer| Some(peer).filter(has_ended).or_else(|| twin_of(peer)))

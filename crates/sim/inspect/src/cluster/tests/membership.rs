@@ -80,6 +80,15 @@ fn a_handshake_completes_on_a_link_that_was_taken_for_an_entry_which_has_lost_it
 }
 
 #[test]
+fn a_handshake_completes_on_a_link_that_was_taken_for_an_entry_which_is_gone() {
+    let mut bench = meeting();
+    bench.set(&["D"]).wait(5000).run();
+    let pong = bench.heartbeat(F, &[]);
+    let events = bench.read(D, &pong).set(&["E", "F master - 0"]).wait(5000).run();
+    assert!(events.contains(&Event::HandshakeCompleted { temporary: E, node: F }), "{events:?}");
+}
+
+#[test]
 fn the_sender_of_a_meet_is_added_before_the_nodes_of_its_gossip() {
     let mut bench = Bench::member(B);
     let meet = bench.message(F, 3, Body::Meet(Heartbeat::default()));
