@@ -148,7 +148,8 @@ def main() -> None:
     reached = sum(it.is_reached for it in outcomes)
     changed = sum(it.has_changed for it in outcomes)
     found = sum(it.seed is not None for it in outcomes)
-    print(f"{found} of {len(outcomes)} found; {reached} were reached, and {changed} changed a run")
+    # A build that does not create the file RCSIM_REACHED shows a bug only by a changed run.
+    print(f"{found} of {len(outcomes)} found; at least {reached} were reached, and {changed} changed a run")
 
 
 if __name__ == "__main__":
