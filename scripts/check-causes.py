@@ -34,6 +34,14 @@ OTHER_SEEDS = list(range(1001, 1025))
 NEAR_MS = 4000
 WRONG = ("insufficient", "superfluous", "incomplete")
 STOPS = ("crash", "power-off", "stop")
+OTHER_HARMS = {
+    "the failure of": "failed-operation",
+    "half-moved": "open-slot",
+    "failing requests": "failing-client",
+    "the exit of": "stopped-node",
+    "lost membership": "lone-node",
+    "replication link": "unlinked-replica",
+}
 SCHEDULE = ("at", "every", "from", "to", "times", "when", "after")
 RANDOM = re.compile(r'"(?:[a-z-]+:)*(?:one|minority|majority|one-of:[^"]*)"')
 
@@ -54,6 +62,11 @@ def run(plan: Json, seed: int, has_events: bool) -> Json:
     output = rcsim("run", "-", "--seed", seed, "-q", "--format", "ndjson" if has_events else "json", scenario=plan)
     *events, report = output.splitlines()
     return {**json.loads(report), "log": [json.loads(line) for line in events if '"link-' not in line]}
+
+
+def harms_in(result: Json) -> set[str]:
+    """The names of the harms that keep a run from passing."""
+    return {it["name"] for it in result["harms"] if not it["accepted"]}
 
 
 def nodes_in(text: str) -> list[str]:
@@ -264,7 +277,7 @@ class Case:
         missed = {it["id"] for it in self.original["findings"] if it["kind"] == "expectation" and not it["nodes"]}
 
         def periods(result: Json) -> list[tuple[float, float]]:
-            shards = [shard for outage in result["answer"]["outages"] for shard in outage["shards"]]
+            shards = [shard for outage in result["answer"]["write_outages"] for shard in outage["shards"]]
             own = [
                 it
                 for it in shards
@@ -278,6 +291,8 @@ class Case:
         def is_same(result: Json) -> bool:
             findings = [it for it in result["findings"] if it["id"] in missed]
             alike = [(start, stop) for start, stop in periods(result) if start < end and begin < stop]
+            if not missed:
+                return bool(alike) and "outage" in harms_in(result)
             # A limit on the length of outages is judged at the end of the run, and a deadline at its own time.
             return any(
                 start <= it["at_ms"] <= stop or not it["id"].endswith("-late")
@@ -296,6 +311,9 @@ class Case:
             return self.outage(claim)
         if claim["kind"] == "lost-keys":
             return lambda result: bool(result["answer"]["data_losses"])
+        if claim["kind"] == "other":
+            name = next(name for words, name in OTHER_HARMS.items() if words in claim["harm"])
+            return lambda result: name in harms_in(result)
         if claim["kind"] == "event":
             event = (claim["harm"].split("`")[1], *nodes_in(claim["harm"]))
             return lambda result: any(
@@ -325,7 +343,7 @@ class Case:
             return count
 
         needed = self.named(claim["entries"]) | frozenset(claim["safeguards"])
-        named = needed | self.named(claim["in_spite_of"])
+        named = needed | self.named(claim["in_spite_of"]) | self.named(claim["given"])
         start_ms = self.first_start_ms(named)
         masters = self.new_masters(self.original, start_ms)
         if not hits(named, masters, 1, len(OTHER_SEEDS)):
@@ -357,7 +375,7 @@ def check(path: Path, seed: int) -> tuple[str, list[Json]]:
 def failing_seeds(path: Path, most: int) -> Iterator[int]:
     """The seeds up to `most` with which the scenario fails."""
     for seed in range(1, most + 1):
-        if json.loads(rcsim("run", path, "--seed", seed, "-q", "--format", "json"))["exit"] in (1, 3):
+        if json.loads(rcsim("run", path, "--seed", seed, "-q", "--format", "json"))["exit"] in (1, 3, 5):
             yield seed
 
 

@@ -94,15 +94,16 @@ const HOUSE: &[Arrows] = &[
     arrows(
         "explore",
         &[
-            "process-api", "election", "engine", "protocol", "observe", "scenario", "report", "runner", "app-test",
+            "process-api", "election", "engine", "protocol", "observe", "scenario", "report", "runner", "explain",
+            "app-test",
         ],
         &["diffy", "serde", "serde_json", "thiserror"],
     ),
     arrows(
         "rcsim",
         &[
-            "protocol", "observe", "client", "scenario", "world", "check", "report", "runner", "processes",
-            "explore",
+            "protocol", "observe", "client", "scenario", "world", "check", "report", "runner", "explain",
+            "processes", "explore",
         ],
         &["proptest", "serde_json", "thiserror"],
     ),

@@ -69,7 +69,7 @@ impl Failure {
         {
             let options = &Options::seeded(summary.seed);
             let run = FinishedRun { scenario, options, servers: &Servers::default(), summary: &summary };
-            summary.impact.causes = run.causes_of_failure(&|| true);
+            summary.impact.causes = rcsim_explain::causes_of_failure(run, &|| true);
         }
         rerun::note_report();
         let file = rerun::save_faults(scenario);
@@ -136,7 +136,7 @@ impl fmt::Display for Failure {
         formatter.write_str(&match self.assertion {
             _ if is_verbose => human::without_next_steps(summary, &about, Some(Interest::Detail)),
             Some(_) => human::without_next_steps(summary, &about, Some(Interest::Story)),
-            None => human(summary, &about, (!summary.losses.is_empty()).then_some(Interest::Story), &Plain),
+            None => human(summary, &about, Some(Interest::Story), &Plain),
         })?;
         // Proptest appends a full stop to the text. The last line protects the command from it.
         match (&*self.own_file, &self.assertion) {

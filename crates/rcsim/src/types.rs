@@ -11,9 +11,9 @@ pub use rcsim_observe::assumption::{AssumedValue, EndFailure, RerunFigures, Test
 pub use rcsim_observe::binaries::{Omission, OmissionKind};
 pub use rcsim_observe::event::Topic;
 pub use rcsim_observe::impact::{
-    CompetingElections, DataLoss, DownCause, DownPhase, Downtime, Evictions, FailedOperation, FailingClient,
-    FaultImpact, FaultOutcome, Impact, KeyCount, Latency, OpenSlot, OperationFailure, Repair, RepairStep,
-    RequestInterval, Requests, ShardDowntime, TrialCost, TriedChange,
+    AdviceAim, CompetingElections, DataLoss, DownCause, DownPhase, Downtime, Evictions, FailedOperation,
+    FailingClient, FaultImpact, FaultOutcome, Impact, KeyCount, Latency, OpenSlot, OperationFailure, Repair,
+    RepairStep, RequestInterval, Requests, ShardDowntime, TrialCost, TriedChange,
 };
 pub use rcsim_observe::outcome::{Doubt, Examined, ExpectationOutcome, LastingOutage, Subject};
 pub use rcsim_observe::reason::{

@@ -8,9 +8,9 @@ use crate::input::source::{self, ScenarioSource};
 use crate::output::terminal::Terminal;
 
 /// A terminal shows this text meanwhile.
-pub(crate) const PROGRESS: &str = "trying other settings";
+pub(crate) const PROGRESS: &str = "trying changes";
 
-/// Adds the tried changes to a finished run of this source, if it has lost anything.
+/// Adds the tried changes to a finished run of this source, if it has failed or lost anything.
 pub(crate) fn add(
     run: &mut Summary,
     source: &ScenarioSource,

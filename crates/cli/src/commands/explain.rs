@@ -123,9 +123,10 @@ fn text(answer: &Explanation<'_>, run: &Summary, terminal: &Terminal) -> String 
             + "\n"
             + &paragraph(advice::section(run, width, &Ansi));
     }
-    let advice = |width: usize| match advice::best(run) {
-        Some(best) => paragraph(wrap(&format!("what helps: {best}"), width, "  ")),
-        None => String::new(),
+    let advice = |width: usize| {
+        let lines =
+            advice::rows(run).into_iter().map(|row| format!("{}: {}", row.label, row.lines.join("; ")));
+        paragraph(lines.flat_map(|line| wrap(&line, width, "  ")).collect())
     };
     let room = SCREEN_LINES.saturating_sub(advice(SCREEN_WIDTH).lines().count() + LINES_AROUND);
     answer.on_screen(room, width, &Ansi) + "\n" + &advice(width)
@@ -170,7 +171,7 @@ fn answer<'a>(
         }
         None => {
             let is_open_question = (place.is_none() && arguments.at.is_none()) || !run.losses.is_empty();
-            if let Some(worst) = is_open_question.then(|| inquiry.worst()).flatten() {
+            if let Some(worst) = is_open_question.then(|| inquiry.main()).flatten() {
                 return Ok(worst);
             }
             let is_meant =

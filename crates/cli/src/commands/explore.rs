@@ -387,7 +387,7 @@ fn print(
         format == ExploreFormat::Human && terminal.level.is_some() && description.version == VERSION;
     let causes = match shows_cause && go_on() {
         true => Spinner::during("searching for causes", terminal, || {
-            human::cause_rows(description, swept, &go_on)
+            human::cause_rows(description, swept, false, &go_on)
         }),
         false => Vec::new(),
     };

@@ -43,6 +43,11 @@ pub(crate) fn run(arguments: &RunArguments, terminal: &Terminal) -> Result<Exit,
     let verdict = result.summary.verdict;
     let sim_ns = result.summary.sim_ns;
     files.write(&setup, &mut result)?;
+    if !setup.shows_causes(&result.summary) {
+        // They were only for the page.
+        result.summary.impact.causes.clear();
+        result.summary.impact.advice = None;
+    }
     report::print(&setup, result, &go_on)?;
     saved?;
 
@@ -185,11 +190,16 @@ impl<'a> RunSetup<'a> {
         Ok(())
     }
 
-    /// Searches for the causes of a failure and tries other settings, but only if the report will show the results.
-    fn add_causes_and_advice(&self, summary: &mut Summary, go_on: &dyn Fn() -> bool) {
-        let is_shown = matches!(self.arguments.format, RunFormat::Human | RunFormat::Json)
+    /// Whether the report has causes and advice.
+    fn shows_causes(&self, summary: &Summary) -> bool {
+        matches!(self.arguments.format, RunFormat::Human | RunFormat::Json)
             && self.terminal.level.is_some()
-            && !report::is_about_program_only(self, summary);
+            && !report::is_about_program_only(self, summary)
+    }
+
+    /// Searches for the causes of a failure and tries other settings, but only if the report or the page will show the results.
+    fn add_causes_and_advice(&self, summary: &mut Summary, go_on: &dyn Fn() -> bool) {
+        let is_shown = self.shows_causes(summary) || self.arguments.html.is_some();
         if is_shown {
             let _spinner = Spinner::new("searching for the cause", self.terminal);
             let run = FinishedRun {

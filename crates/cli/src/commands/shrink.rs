@@ -5,7 +5,9 @@ use std::sync::atomic::Ordering;
 use rcsim_explore::gate::{Builds, Side, Unshrinkable};
 use rcsim_explore::outcome::{GroupedFinding, RunConclusion};
 use rcsim_explore::pin::pinned;
-use rcsim_explore::shrink::{choose, is_drawn_expectation, judge_once};
+use rcsim_explore::shrink::{
+    choose, is_drawn_expectation, judge_once, text_with_zones, with_harms_as_findings,
+};
 use rcsim_explore::{NeededFaults, ScenarioSize, SeedResult, Shrink, ShrinkStop, Shrunk};
 use rcsim_observe::Verdict;
 use rcsim_protocol::RuleSet;
@@ -48,10 +50,10 @@ pub(crate) fn shrink(arguments: &ShrinkArguments, terminal: &Terminal) -> Result
         return Ok(Exit::Interrupted);
     };
     match out {
-        None => terminal.scenario(&format!("{}\n", small.to_json().trim_end()))?,
+        None => terminal.scenario(&format!("{}\n", text_with_zones(&small).trim_end()))?,
         Some(out) => {
             let path = out.path().to_owned();
-            out.write_scenario(&small.to_json())?;
+            out.write_scenario(&text_with_zones(&small))?;
             let run = reproduction::of_file(&path, &small, &scenario, &names.of(Side::Patched));
             terminal.result(&format!("{run}\n"))?;
         }
@@ -77,6 +79,7 @@ fn keeping_finding(
     let known_weaknesses = arguments.known_weaknesses.into();
     let pulse = Spinner::new("shrinking", terminal);
     let Some(first) = judge_once(scenario, known_weaknesses, &servers, go_on)? else { return Ok(None) };
+    let first = with_harms_as_findings(first);
     let found = chosen(&first, arguments.finding.as_deref())?;
     if scenario.runs_programs() {
         if first.ended == RunConclusion::Judged(Verdict::Nondeterministic) {

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use rcsim_explore::human::SweepInfo;
+use rcsim_explore::human::{SweepInfo, cause_rows};
 use rcsim_explore::{Folder, SweepDefinition, SweepStop, Swept};
 use rcsim_runner::Servers;
 
@@ -46,11 +46,12 @@ impl SweepPage {
             }
             _ => reproduction::of_sweep(description, &servers.words()),
         };
-        let about = SweepInfo { command: &command, again, width: usize::MAX, causes: &[] };
         // After Ctrl-C nobody wants to wait for more runs.
         let opened = if swept.stop != SweepStop::Interrupted { opened } else { None };
         let _spinner = Spinner::new("writing the page", terminal);
-        destination
-            .write(&rcsim_explore::page(description, swept, &about, opened, &|| !interrupt::was_pressed()))
+        let go_on = || !interrupt::was_pressed();
+        let causes = if opened.is_some() { cause_rows(description, swept, true, &go_on) } else { Vec::new() };
+        let about = SweepInfo { command: &command, again, width: usize::MAX, causes: &causes };
+        destination.write(&rcsim_explore::page(description, swept, &about, opened, &go_on))
     }
 }

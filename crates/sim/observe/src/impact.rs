@@ -14,7 +14,7 @@ use rcsim_protocol::SlotSet;
 
 use crate::assumption::TestedAssumption;
 use crate::record::Place;
-pub use advice::{FurtherTrials, TrialCost, TriedChange};
+pub use advice::{AdviceAim, FurtherTrials, TrialCost, TriedChange};
 pub use aftermath::{
     Evictions, FailedOperation, FailingClient, OpenSlot, OperationFailure, Repair, RepairStep,
 };
@@ -79,7 +79,7 @@ pub struct Impact {
     pub failing_clients: Vec<FailingClient>,
     /// The repairs that worked on a fork of the run, the least loss first; `None` if none was tried.
     pub repairs: Option<Vec<Repair>>,
-    /// The changes that were tried against its losses, the least loss first; `None` if none was tried.
+    /// The changes that were tried against its harms, the most helpful first; `None` if none was tried.
     pub advice: Option<Vec<TriedChange>>,
     /// The harms for which the run has not passed, the gravest first, if their causes were searched for.
     pub causes: Vec<TestedHarm>,

@@ -1,16 +1,17 @@
-//! The changes that were tried against the losses of a run, in words and as JSON. A report advises no other setting.
+//! The changes that were tried against the harms of a run, in words and as JSON. A report advises no other setting.
 
-use rcsim_observe::Summary;
-use rcsim_observe::impact::{TrialCost, TriedChange};
+use rcsim_observe::impact::{AdviceAim, TrialCost, TriedChange};
 use rcsim_observe::summary::Millis;
-use rcsim_protocol::phrases::{agreeing, counted, counted_with_commas, with_commas};
+use rcsim_observe::{Summary, Verdict};
+use rcsim_protocol::phrases::{agreeing, counted, counted_with_commas, enumerated, with_commas};
 use serde_json::{Value, json};
 
+use crate::answer::AnswerRow;
 use crate::fitted::wrap_all;
 use crate::paint::{Paint, Style};
 use crate::time::{millis_json, rounded};
 
-const TITLE: &str = "to lose less (the scenario was run again with each change)";
+const TITLE: &str = "what helps (the scenario was run again with each change)";
 
 /// Under a heading, the changes that help with their figures, and then the others; empty if none was tried.
 pub fn section(run: &Summary, width: usize, paint: &dyn Paint) -> Vec<String> {
@@ -19,17 +20,26 @@ pub fn section(run: &Summary, width: usize, paint: &dyn Paint) -> Vec<String> {
     wrap_all([paint.paint(Style::Heading, TITLE)].into_iter().chain(lines), width)
 }
 
-/// The change that helps most, with its figures; `None` if none was tried.
-pub fn best(run: &Summary) -> Option<String> {
-    let changes = run.impact.advice.as_ref()?;
-    if let Some(best) = changes.first()
-        && let Some(with) = best.with
-        && best.helps()
-    {
-        return Some(format!("{}: {}", to_do(best), gain(best, with, run)));
+/// The change that helps most with its figures, and its price; empty if none was tried.
+pub fn rows(run: &Summary) -> Vec<AnswerRow> {
+    let Some(changes) = &run.impact.advice else { return Vec::new() };
+    let row = |label, line: String| AnswerRow::new(label, Style::Heading, line);
+    let best = changes.first().filter(|it| it.helps());
+    match best.and_then(|best| Some((best, best.with?))) {
+        Some((best, with)) => {
+            vec![
+                row("what helps", format!("{}: {}", to_do(best), gain(best, with, run))),
+                row("its price", best.price.clone()),
+            ]
+        }
+        // Few changes can bear on such a failure, so that none does is not worth a row.
+        None if changes.iter().all(|it| it.aim == AdviceAim::Failure) => Vec::new(),
+        None => {
+            let were = agreeing(changes.len(), "was", "were");
+            let count = counted(changes.len(), "change");
+            vec![row("what helps", format!("not known: {count} {were} tried without a clear gain"))]
+        }
     }
-    let were = agreeing(changes.len(), "was", "were");
-    Some(format!("not known: {} {were} tried without a clear gain (-v)", counted(changes.len(), "change")))
 }
 
 fn in_words(change: &TriedChange, run: &Summary) -> Vec<String> {
@@ -37,14 +47,17 @@ fn in_words(change: &TriedChange, run: &Summary) -> Vec<String> {
         None => {
             vec![format!("not judged: {}: the run ended in an outage, or before all faults", options(change))]
         }
-        Some(with) if change.helps() => vec![to_do(change), format!("    {}", gain(change, with, run))],
+        Some(with) if change.helps() => {
+            vec![
+                to_do(change),
+                format!("    {}", gain(change, with, run)),
+                format!("    its price: {}", change.price),
+            ]
+        }
         Some(with) => {
             let others = if change.further.is_some() { ", but other seeds gain little" } else { "" };
-            vec![format!(
-                "little or no help: {}: this run then {}{others}",
-                options(change),
-                losses(change, with)
-            )]
+            let figures = figures(change, with, run);
+            vec![format!("little or no help: {}: this run then has {figures}{others}", options(change))]
         }
     }
 }
@@ -57,41 +70,61 @@ fn to_do(change: &TriedChange) -> String {
     options(change) + &duty.unwrap_or_default()
 }
 
-/// What a change saves, and what it costs.
+/// What the run does with a change, and whether other seeds agree.
 fn gain(change: &TriedChange, with: TrialCost, run: &Summary) -> String {
-    let without = change.without;
-    let price = match run.names.clients.is_empty() {
-        true => format!(
-            "{} without writes instead of {}",
-            rounded(with.without_writes_ns),
-            rounded(without.without_writes_ns)
-        ),
-        false if with.not_served == without.not_served => "as many unserved requests as before".to_owned(),
-        false => format!(
-            "{} not served instead of {}",
-            counted_with_commas(with.not_served, "request"),
-            with_commas(without.not_served)
-        ),
+    let verdict = match change.verdict {
+        _ if run.verdict == Verdict::Passed => "then has",
+        Some(Verdict::Passed) => "then passes, with",
+        Some(Verdict::Vacuous | Verdict::Unknown) => "is then inconclusive, with",
+        _ => "still fails, but has",
     };
     let others = match change.confirmation() {
         Some(further) => format!("it also helps in {}", counted(further.seeds as usize, "other seed")),
         None => "no other seed confirms that, so it may be luck".to_owned(),
     };
-    format!("this run then {}, and has {price}; {others}", losses(change, with))
+    format!("this run {verdict} {}; {others}", figures(change, with, run))
 }
 
-fn losses(change: &TriedChange, with: TrialCost) -> String {
+/// The figures that the report of the changed run has: that of the aim, the losses, and one for the service.
+fn figures(change: &TriedChange, with: TrialCost, run: &Summary) -> String {
     let without = change.without;
-    let figures =
-        [("key", with.lost_keys, without.lost_keys), ("write", with.lost_writes, without.lost_writes)];
-    let losses: Vec<String> = figures
-        .into_iter()
-        .filter(|(_, with, without)| with + without > 0)
-        .map(|(noun, with, without)| {
-            format!("{} instead of {}", counted_with_commas(with, noun), with_commas(without))
-        })
-        .collect();
-    format!("loses {}", losses.join(", and "))
+    let count = |noun: &str, with: u64, without: u64| {
+        format!("{} instead of {}", counted_with_commas(with, noun), with_commas(without))
+    };
+    let mut losses = Vec::new();
+    if with.lost_keys + without.lost_keys > 0 {
+        losses.push(count("lost key", with.lost_keys, without.lost_keys));
+    }
+    if with.lost_writes + without.lost_writes > 0 {
+        losses.push(count("lost write", with.lost_writes, without.lost_writes) + &confirmed_losses(with));
+    }
+
+    let time = |cost: TrialCost| {
+        format!("{}{}", if cost.open_outages > 0 { "over " } else { "" }, rounded(cost.without_writes_ns))
+    };
+    let outage = format!("{} without writes instead of {}", time(with), time(without));
+    let requests = count("unserved request", with.not_served, without.not_served);
+    let service = if run.names.clients.is_empty() { outage.clone() } else { requests };
+    let mut all = match change.aim {
+        AdviceAim::Loss => [losses, vec![service]].concat(),
+        AdviceAim::Requests => [vec![service], losses].concat(),
+        _ => [vec![outage], losses].concat(),
+    };
+    if with.unconfirmed_writes > 0 {
+        all.push(format!(
+            "{} that WAIT did not confirm",
+            counted_with_commas(with.unconfirmed_writes, "write")
+        ));
+    }
+    enumerated(&all, "and")
+}
+
+fn confirmed_losses(cost: TrialCost) -> String {
+    match cost.lost_writes - cost.unconfirmed_losses {
+        _ if cost.unconfirmed_losses == 0 => String::new(),
+        0 => " (WAIT had confirmed none of them)".to_owned(),
+        confirmed => format!(" (WAIT had confirmed {} of them)", with_commas(confirmed)),
+    }
 }
 
 fn options(change: &TriedChange) -> String {
@@ -112,6 +145,8 @@ pub fn json(run: &Summary) -> Value {
         json!({
             "lost_data_keys": cost.lost_keys,
             "lost_writes": cost.lost_writes,
+            "unconfirmed_writes": cost.unconfirmed_writes,
+            "unconfirmed_losses": cost.unconfirmed_losses,
             "not_served": cost.not_served,
             "no_writes_ms": millis_json(Millis::from_ns(cost.without_writes_ns)),
         })
@@ -120,7 +155,10 @@ pub fn json(run: &Summary) -> Value {
         json!({
             "set": change.overrides.iter().map(|(path, value)| format!("{path}={value}")).collect::<Value>(),
             "wait_replicas": change.awaited_replicas,
+            "aim": change.aim.word(),
+            "price": change.price,
             "helps": change.helps(),
+            "verdict": change.verdict.map(Verdict::name),
             "seeds": 1,
             "with": change.with.map(cost),
             "without": cost(change.without),

@@ -41,10 +41,11 @@ use crate::paint::{Paint, Style};
 use crate::time::{length, rounded, second_digits, stamp};
 use crate::unjudged::UnjudgedGroup;
 use crate::verdict::{self, Membership};
+pub use causes::past_tense;
 pub use downtime::{DEGRADED_LINKS, TimeDown, has_degraded_links, shard_in_words};
 pub(crate) use faults::fault_table;
 pub use faults::outcome_in_words;
-pub use json::to_json;
+pub use json::{rows_to_json, to_json};
 pub(crate) use lost::size_in_words;
 use lost::{evicted, lost};
 pub use lost::{keys_in_words, lost_data_clause};
@@ -110,6 +111,11 @@ pub fn rows(run: &Summary, has_details: bool) -> Vec<AnswerRow> {
     rows.extend(weaknesses(run));
     rows.push(not_judged(run, has_details));
     rows
+}
+
+/// The rows for a page, which has room for all details. The causes come first, and the advice after them.
+pub fn rows_of_page(run: &Summary) -> Vec<AnswerRow> {
+    [crate::causes::rows(run, &run.impact.causes, true), crate::advice::rows(run), rows(run, true)].concat()
 }
 
 /// The rows that most runs do not have.

@@ -12,7 +12,7 @@ mod story;
 use rcsim_observe::impact::{HarmKind, SearchOutcome};
 use rcsim_observe::{Summary, Verdict};
 
-use crate::answer::{self, AnswerRow, Told};
+use crate::answer::{self, Told};
 use crate::escape::in_line;
 use crate::fitted::wrap_all;
 use crate::human::{RunInfo, bus_traffic, joined};
@@ -112,14 +112,7 @@ impl Brief<'_> {
         let first = [findings::invariants(run, &self.about.binaries), findings::further_misses(run)];
         let mut rows = Vec::from_iter(first.into_iter().flatten().chain(cause));
         rows.extend(answer::short_rows(run, told).into_iter().map(|row| row.shortened(cut.details)));
-        if let Some(best) = advice::best(run) {
-            let is_loss =
-                |kind: &HarmKind| matches!(kind, HarmKind::LostWrites { .. } | HarmKind::LostKeys { .. });
-            let has_only_losses = !harms.is_empty() && harms.iter().all(|it| is_loss(&it.kind));
-            let is_about_failure = run.verdict == Verdict::Passed || has_only_losses;
-            let line = if is_about_failure { best } else { format!("against the loss alone, {best}") };
-            rows.push(AnswerRow::new("what helps", Style::Heading, line));
-        }
+        rows.extend(advice::rows(run));
         let line = format!("{} {}", paint.paint(text.style(), &text.head()), text.tail(&sentence));
         [wrap_all([line], width), answer::lines(&rows, width, paint)].concat()
     }

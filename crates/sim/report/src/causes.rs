@@ -3,7 +3,7 @@
 use rcsim_observe::impact::{Executed, Factor, HarmKind, Odds, SearchOutcome, TestedHarm};
 use rcsim_observe::summary::Millis;
 use rcsim_observe::{ActionKind, Event, FindingKind, Record, Summary};
-use rcsim_protocol::phrases::{agreeing, counted, counted_with_commas, with_commas};
+use rcsim_protocol::phrases::{agreeing, counted, counted_with_commas, enumerated, with_commas};
 use serde_json::{Value, json};
 
 use crate::answer::AnswerRow;
@@ -15,6 +15,8 @@ use crate::time::{millis_json, rounded, second_digits, stamp};
 
 /// The most factors of a cause that are named without details.
 const FACTORS_SHOWN: usize = 5;
+/// Fewer other seeds with the harm confirm no cause.
+const CONFIRMING_HITS: u64 = 3;
 
 /// For each harm that was tested, its cause, how it came about, and how the cause was tested.
 pub fn rows(run: &Summary, harms: &[TestedHarm], has_details: bool) -> Vec<AnswerRow> {
@@ -60,7 +62,7 @@ fn rows_of_harm(run: &Summary, harm: &TestedHarm, has_details: bool) -> Vec<Answ
     let row = |label, line: String| Some(AnswerRow::new(label, Style::Heading, line));
     let doubt = |label, line: String| Some(AnswerRow::new(label, Style::Doubt, line));
     let factors = || factors_in_words(run, &harm.factors, has_details);
-    let narrowed = |why: String| match harm.factors.len() {
+    let narrowed = |why: String| match harm.factors.iter().filter(|it| it.is_needed()).count() {
         0 => doubt("not tested", format!("the cause is not known, because {why}")),
         _ => doubt(
             "narrowed",
@@ -72,36 +74,76 @@ fn rows_of_harm(run: &Summary, harm: &TestedHarm, has_details: bool) -> Vec<Answ
     };
     let how = if harm.how.is_empty() { None } else { row("how", harm.how.join("; ")) };
 
-    let rows = match harm.outcome {
-        SearchOutcome::Cause { odds, hits_without, has_second_way } => {
-            let second = match (has_second_way, harm.factors.len()) {
-                (false, _) => "",
-                (true, 1) => "; this run also has a second way to it, which remains without this cause",
-                (true, _) => "; this run also has a second way to it, which does not need all of these",
-            };
-            [
-                row("cause", factors()),
+    let mut rows = match harm.outcome {
+        SearchOutcome::Cause { odds, hits_without } => {
+            let line = test_in_words(run, harm, odds, hits_without);
+            let tested = if odds.hits < CONFIRMING_HITS { doubt("rare", line) } else { row("tested", line) };
+            vec![row("cause", factors()), how, tested]
+        }
+        SearchOutcome::NoFactor(odds) if harm.factors.is_empty() => {
+            let odds = odds_in_words(odds);
+            vec![
                 how,
-                row("tested", test_in_words(run, harm, odds, hits_without) + second),
+                row(
+                    "tested",
+                    format!("it needs no fault and no other action: without them, it happens {odds}"),
+                ),
             ]
         }
         SearchOutcome::NoFactor(odds) => {
-            let line = format!(
-                "it needs no fault and no other action: without them, it happens {}",
-                odds_in_words(odds)
-            );
-            [None, how, row("tested", line)]
+            let odds = odds_in_words(odds);
+            vec![how, row("tested", format!("with nothing but what is given below, it happens {odds}"))]
         }
-        SearchOutcome::Rare(odds) => {
-            [narrowed(format!("it happens only {}", odds_in_words(odds))), how, None]
+        SearchOutcome::NeverMet => {
+            let line = "no fault or action was found to be in the way: the expectation is also missed without them, and with \
+                        each choice among them that was tried";
+            vec![how, doubt("no cause", line.to_owned())]
         }
-        SearchOutcome::OutOfBudget => [narrowed("the budget for experiments ended".to_owned()), how, None],
+        SearchOutcome::Rare(odds) => vec![narrowed(format!("it happens only {}", odds_in_words(odds))), how],
+        SearchOutcome::OutOfBudget => vec![narrowed("the budget for experiments ended".to_owned()), how],
         SearchOutcome::NotRepeated => {
-            [narrowed("it did not happen again in an experiment".to_owned()), how, None]
+            vec![narrowed("it did not happen again in an experiment".to_owned()), how]
         }
-        SearchOutcome::NotTried => [None, how, None],
+        SearchOutcome::NotTried => vec![how],
     };
+    rows.extend(given_in_words(run, harm).map(|line| row("given", line)));
+    rows.extend(second_way_in_words(run, harm).map(|line| row("second way", line)));
     rows.into_iter().flatten().collect()
+}
+
+/// The entries that every experiment has kept, with the reason.
+fn given_in_words(run: &Summary, harm: &TestedHarm) -> Option<String> {
+    let clause = |factor: &Factor| match factor {
+        Factor::Premise(executions) => {
+            Some(format!("{}, which the expected result needs", entry_in_words(run, executions)))
+        }
+        Factor::RoleChange(executions) => {
+            Some(format!("{}, which decides the role of a node", entry_in_words(run, executions)))
+        }
+        _ => None,
+    };
+    let clauses = Vec::from_iter(harm.factors.iter().filter_map(clause));
+    (!clauses.is_empty()).then(|| format!("each experiment had this too: {}", clauses.join("; ")))
+}
+
+/// The parts that it shares with the cause have only their ids.
+fn second_way_in_words(run: &Summary, harm: &TestedHarm) -> Option<String> {
+    let is_in_cause = |factor: &Factor| match factor.executions() {
+        [] => harm.factors.contains(factor),
+        executions => harm.factors.iter().any(|it| it.executions() == executions),
+    };
+    let (shared, own): (Vec<Factor>, Vec<Factor>) = harm.second_way.iter().cloned().partition(is_in_cause);
+    let name = |factor: &Factor| match factor {
+        Factor::Safeguard(rule) => format!("the missing safeguard {}", rule.name()),
+        entry => format!("[{}]", run.faults[entry.executions()[0].fault].id),
+    };
+    let together = match Vec::from_iter(shared.iter().map(name)) {
+        names if names.is_empty() => "without the cause above".to_owned(),
+        names => format!("together with {}", enumerated(&names, "and")),
+    };
+    (!own.is_empty()).then(|| {
+        format!("in this run, this is enough too, {together}: {}", factors_in_words(run, &own, true))
+    })
 }
 
 /// The harm as a noun phrase.
@@ -151,18 +193,20 @@ fn test_in_words(run: &Summary, harm: &TestedHarm, odds: Odds, hits_without: u64
             format!(", and with {} as {master} of this run)", named(&harm.masters, &run.names))
         }
     };
-    let needed = harm.factors.iter().filter(|it| !matches!(it, Factor::Defeated(_))).count();
+    let needed = harm.factors.iter().filter(|it| it.is_needed()).count();
     let (only, one) = match needed {
         1 => ("this", "it"),
         _ => ("these", "any one of them"),
     };
-    let without = match (odds.hits, hits_without) {
-        (0, 0) => "never".to_owned(),
-        (_, 0) => "in none".to_owned(),
-        (_, hits) if needed == 1 => format!("in {hits}"),
-        (_, hits) => format!("in at most {hits}"),
+    let without = match hits_without {
+        _ if odds.hits < CONFIRMING_HITS => {
+            "so it also needs a race, and other seeds do not confirm the cause".to_owned()
+        }
+        0 => format!("without {one}, in none"),
+        hits if needed == 1 => format!("without {one}, in {hits}"),
+        hits => format!("without {one}, in at most {hits}"),
     };
-    format!("with only {only}{roles}, it happens {}; without {one}, {without}", odds_in_words(odds))
+    format!("with only {only}{roles}, it happens {}; {without}", odds_in_words(odds))
 }
 
 fn odds_in_words(Odds { seeds, hits }: Odds) -> String {
@@ -173,15 +217,15 @@ fn odds_in_words(Odds { seeds, hits }: Odds) -> String {
 }
 
 fn factors_in_words(run: &Summary, factors: &[Factor], has_details: bool) -> String {
-    let (defeated, needed): (Vec<&Factor>, Vec<&Factor>) =
-        factors.iter().partition(|it| matches!(it, Factor::Defeated(_)));
+    let needed = Vec::from_iter(factors.iter().filter(|it| it.is_needed()));
+    let defeated = Vec::from_iter(factors.iter().filter(|it| matches!(it, Factor::Defeated(_))));
     let shown = if has_details { needed.len() } else { needed.len().min(FACTORS_SHOWN) };
     let clause = |factor: &&Factor| match factor {
         Factor::Safeguard(rule) => format!("the safeguard {} is switched off", rule.name()),
-        Factor::Entry(executions) => entry_in_words(run, executions),
         Factor::Defeated(executions) => {
             format!("this did not prevent it: {}", entry_in_words(run, executions))
         }
+        entry => entry_in_words(run, entry.executions()),
     };
     let mut clauses = Vec::from_iter(needed[..shown].iter().map(clause));
     clauses
@@ -249,15 +293,14 @@ pub fn json(run: &Summary, harms: &[TestedHarm]) -> Value {
 
 fn harm_json(run: &Summary, harm: &TestedHarm) -> Value {
     let millis = |ns: u64| millis_json(Millis::from_ns(ns));
-    let (result, odds, hits_without, has_second_way) = match harm.outcome {
-        SearchOutcome::Cause { odds, hits_without, has_second_way } => {
-            ("cause", Some(odds), Some(hits_without), has_second_way)
-        }
-        SearchOutcome::NoFactor(odds) => ("no-fault", Some(odds), None, false),
-        SearchOutcome::Rare(odds) => ("rare", Some(odds), None, false),
-        SearchOutcome::OutOfBudget => ("out-of-budget", None, None, false),
-        SearchOutcome::NotRepeated => ("not-repeated", None, None, false),
-        SearchOutcome::NotTried => ("not-tried", None, None, false),
+    let (result, odds, hits_without) = match harm.outcome {
+        SearchOutcome::Cause { odds, hits_without } => ("cause", Some(odds), Some(hits_without)),
+        SearchOutcome::NoFactor(odds) => ("no-fault", Some(odds), None),
+        SearchOutcome::NeverMet => ("never-met", None, None),
+        SearchOutcome::Rare(odds) => ("rare", Some(odds), None),
+        SearchOutcome::OutOfBudget => ("out-of-budget", None, None),
+        SearchOutcome::NotRepeated => ("not-repeated", None, None),
+        SearchOutcome::NotTried => ("not-tried", None, None),
     };
     let kind = match harm.kind {
         HarmKind::LostWrites { .. } => "lost-writes",
@@ -271,9 +314,13 @@ fn harm_json(run: &Summary, harm: &TestedHarm) -> Value {
         let ledger = &run.faults[it.fault];
         json!({ "id": ledger.id, "at_ms": millis(ledger.executions[it.round].start_ns) })
     };
-    let entries = |is_defeated: bool| {
-        let factors = harm.factors.iter().filter(|it| matches!(it, Factor::Defeated(_)) == is_defeated);
-        factors.flat_map(Factor::executions).map(execution).collect::<Value>()
+    let entries = |factors: &[Factor], is_meant: fn(&Factor) -> bool| {
+        factors
+            .iter()
+            .filter(|it| is_meant(it))
+            .flat_map(Factor::executions)
+            .map(execution)
+            .collect::<Value>()
     };
     let safeguard = |it: &Factor| if let Factor::Safeguard(rule) = it { Some(rule.name()) } else { None };
     json!({
@@ -281,14 +328,16 @@ fn harm_json(run: &Summary, harm: &TestedHarm) -> Value {
         "kind": kind,
         "at_ms": millis(harm.at_ns),
         "result": result,
-        "entries": entries(false),
+        "entries": entries(&harm.factors, Factor::is_needed),
         "safeguards": harm.factors.iter().filter_map(safeguard).collect::<Value>(),
-        "in_spite_of": entries(true),
+        "in_spite_of": entries(&harm.factors, |it| matches!(it, Factor::Defeated(_))),
+        "given": entries(&harm.factors, |it| matches!(it, Factor::Premise(_) | Factor::RoleChange(_))),
         "masters": harm.masters.iter().map(|it| run.names.place(*it)).collect::<Value>(),
         "seeds": odds.map(|it| it.seeds),
         "hits": odds.map(|it| it.hits),
         "hits_without": hits_without,
-        "second_way": has_second_way,
+        "second_way": !harm.second_way.is_empty(),
+        "second_way_entries": entries(&harm.second_way, Factor::is_needed),
         "how": harm.how,
     })
 }

@@ -335,7 +335,7 @@ fn open_shards(downtimes: &[Downtime]) -> impl Iterator<Item = &ShardDowntime> {
 }
 
 /// Like [`slots_in_words`], or `all slots`.
-pub(crate) fn slots_or_all(slots: &SlotSet) -> String {
+pub fn slots_or_all(slots: &SlotSet) -> String {
     if slots.len() == SLOT_COUNT { "all slots".to_owned() } else { slots_in_words(slots) }
 }
 

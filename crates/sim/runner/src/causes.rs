@@ -4,18 +4,24 @@
 //! |---|---|
 //! | `harm` | describes a harm, and recognises it in another run |
 //! | `failure` | splits the failure of a run into harms |
+//! | `doubts` | the harms that no finding is about |
+//! | `moment` | when a replay shows a missed expectation |
 //! | `suspects` | the entries and safeguards that can be left out |
 //! | `roles` | which nodes were masters at a time |
 //! | `experiments` | repeats the run with some suspects, within the budget |
 //! | `checkpoints` | copies of earlier experiments, from which later ones start |
 //! | `search` | decides which experiments to make |
 //! | `reduced` | a cause as a scenario of its own |
+//! | `aims` | aims the faults of such a scenario by role |
 //! | `story` | the records of the run that the reduced run has too |
 
+mod aims;
 mod checkpoints;
+mod doubts;
 mod experiments;
 mod failure;
 mod harm;
+mod moment;
 mod reduced;
 mod roles;
 mod search;
@@ -28,6 +34,8 @@ use rcsim_scenario::Scenario;
 use rcsim_world::Servers;
 
 use crate::options::Options;
+pub use aims::aimed_by_role;
+pub use doubts::harms_of_run_harm;
 use experiments::Experiments;
 pub use failure::{harms_of_failure, harms_of_finding, main_finding};
 pub use harm::Harm;
@@ -105,11 +113,6 @@ impl FinishedRun<'_> {
             _ => harm.untested(self.summary.seed),
         };
         harms.iter().enumerate().map(test).collect()
-    }
-
-    /// The causes of its failure, within the default budget; none if it has passed.
-    pub fn causes_of_failure(self, go_on: &dyn Fn() -> bool) -> Vec<TestedHarm> {
-        self.find_causes(&harms_of_failure(self), SearchBudget::DEFAULT, go_on)
     }
 }
 

@@ -27,7 +27,7 @@
 //! | `program` | runs an additional program in a scenario |
 //! | `repair` | tries repairs on forks of a run that ends with a broken cluster |
 //! | `causes` | finds the causes of a failure by experiment |
-//! | `advice` | tries changes of a scenario that has lost writes or keys |
+//! | `advice` | tries changes of a scenario that has failed, or lost writes or keys |
 //! | `bench` | clusters for benchmarks |
 
 mod advice;
@@ -58,12 +58,13 @@ mod steered_run;
 mod story;
 mod verdict;
 
-pub use advice::{ChangedScenario, try_advice};
+pub use advice::{Candidate, ChangedScenario, candidates, try_advice};
 pub use assumptions::{CASES_WITH_TESTED_ASSUMPTIONS, seeds_with_tested_assumptions};
 pub use bench::faults::{BenchFault, bench_scenario};
 pub use bench::{BenchCluster, BenchRun};
 pub use causes::{
-    FinishedRun, Harm, SearchBudget, harms_of_failure, harms_of_finding, main_finding, reduced_scenario,
+    FinishedRun, Harm, SearchBudget, aimed_by_role, harms_of_failure, harms_of_finding, harms_of_run_harm,
+    main_finding, reduced_scenario,
 };
 pub use cluster_faults::disturbs;
 pub use everything::{Steering, draw_everything};

@@ -2,6 +2,7 @@
 //! last line is the command that repeats the first failure, or the sweep.
 
 mod brief;
+mod cause;
 mod verdict;
 
 use std::collections::BTreeMap;
@@ -10,15 +11,12 @@ use rcsim_observe::Verdict;
 use rcsim_protocol::SharedSort;
 use rcsim_protocol::phrases::counted;
 use rcsim_report::answer::AnswerRow;
-use rcsim_report::causes::harm_in_words;
 use rcsim_report::checks::CheckSummary;
 use rcsim_report::human::joined;
-use rcsim_report::secrets::Secrets;
 use rcsim_report::table::{Align, table};
 use rcsim_report::verdict::accept_line;
 use rcsim_report::verdict::{despite, warning_suffix};
 use rcsim_report::{Interest, Paint, Plain, Style, answer, never_tried, wrap};
-use rcsim_runner::{FinishedRun, Keep, Options, SearchBudget, Servers};
 
 use crate::binary_record::BinaryRecord;
 use crate::coverage::Runs;
@@ -27,6 +25,7 @@ use crate::signature::Signature;
 use crate::sweep::{Method, SweepStop, Swept};
 use crate::sweep_definition::SweepDefinition;
 use crate::tally::FindingGroup;
+pub use cause::cause_rows;
 use verdict::Example;
 
 /// Width of the lines for lists of names.
@@ -44,42 +43,6 @@ pub struct SweepInfo<'a> {
     pub width: usize,
     /// The rows of [`cause_rows`].
     pub causes: &'a [AnswerRow],
-}
-
-/// Searches for the cause of the failure in the verdict line, by repeating its seed. Users' programs and server binaries are
-/// left to `rcsim explain`.
-pub fn cause_rows(description: &SweepDefinition, swept: &Swept, go_on: &dyn Fn() -> bool) -> Vec<AnswerRow> {
-    let is_repeatable = description.binaries.is_empty()
-        && !description.scenario.runs_programs()
-        && description.method != Method::Guided
-        && matches!(
-            swept.tally.gravest(),
-            Some(RunConclusion::Judged(Verdict::Liveness | Verdict::Violated))
-        );
-    let examples = if is_repeatable { Example::all(&swept.tally) } else { Vec::new() };
-    let search = |example: &Example<'_>| {
-        let seed = example.seed();
-        let servers = &Servers::default();
-        let sweep = description.sweep().ok()?;
-        let scenario = &sweep.resolved(seed, servers).ok()?;
-        let options = &Options { keep: Keep::Story, ..sweep.options(seed) };
-        let summary = &rcsim_runner::run_observed(scenario, options, go_on, &mut ());
-        let finding = summary.findings.iter().find(|it| Signature::of(summary, it) == *example.signature)?;
-        let run = FinishedRun { scenario, options, servers, summary };
-        let mut harms = rcsim_runner::harms_of_finding(run, finding);
-        let count = harms.len();
-        harms.truncate(1);
-        let harms = run.find_causes(&harms, SearchBudget::DEFAULT, go_on);
-        let harm = harms.first().filter(|it| it.has_cause())?;
-        let topic = if count > 1 { format!(", of {}", harm_in_words(summary, harm)) } else { String::new() };
-        let mut rows = rcsim_report::causes::rows(summary, &harms, false);
-        rows[0].lines[0].insert_str(0, &format!("in seed {seed}{topic}: "));
-        rows.iter_mut()
-            .flat_map(|row| &mut row.lines)
-            .for_each(|line| *line = Secrets::of(summary).masked(line));
-        Some(rows)
-    };
-    examples.first().and_then(search).unwrap_or_default()
 }
 
 /// The report as text, with a line feed after every line. With `None` as `level` it contains only the findings and

@@ -50,7 +50,7 @@ pub fn page(
             "<section>\n<h2 class=\"{}\">{}</h2>\n{}</section>\n",
             class(style),
             text(&verdict),
-            answer(&crate::answer::rows(&swept.tally))
+            answer(&[about.causes, &crate::answer::rows(&swept.tally)].concat())
         ),
         findings(&report),
         figures(&report, servers, go_on),

@@ -7,8 +7,11 @@
 //! small seed is tried. This repeats until nothing changes any more. For an expectation of a drill, only the later
 //! drills are removed.
 //!
+//! A cluster that the user has described stays as it is, with its clients, because the result is a test of that cluster.
+//!
 //! The result only depends on the scenario, the seed, the servers, the signature and the number of runs.
 
+mod for_changes;
 mod harm;
 mod parts;
 mod shrink_state;
@@ -18,6 +21,7 @@ mod topology;
 
 use std::fmt;
 
+use rcsim_observe::{FindingKind, RunHarm};
 use rcsim_protocol::RuleSet;
 use rcsim_protocol::phrases::{agreeing, counted};
 use rcsim_runner::{Keep, KnownWeaknesses, Options, REPLY_ID, RunInputs, ServerError, Servers, Strictness};
@@ -25,8 +29,9 @@ use rcsim_scenario::{Scenario, Span};
 
 use crate::ablation::with;
 use crate::outcome::{GroupedFinding, SeedResult, Weight};
-use crate::signature::Signature;
+use crate::signature::{Cause, Signature};
 use crate::sweep::{judged_outcome, outcome_with_servers};
+pub use for_changes::text_with_zones;
 use shrink_state::ShrinkState;
 
 /// The options for shrinking a scenario.
@@ -43,7 +48,7 @@ pub struct Shrink {
     pub due_to: RuleSet,
     /// The servers that make the runs. A smaller scenario that they cannot run does not show the finding.
     pub servers: Servers,
-    /// Whether the finding must also keep its cause.
+    /// Whether the finding must also keep its cause, and a cluster that the user has described must stay.
     pub keeps_mechanism: bool,
 }
 
@@ -144,6 +149,22 @@ pub fn choose<'a>(outcome: &'a SeedResult, id: Option<&str>) -> Option<&'a Group
     of(Weight::Counts).or_else(|| of(Weight::KnownWeakness)).or_else(|| of(Weight::Expected))
 }
 
+/// The result with each of its harms as a further finding, so that a run which is inconclusive for a harm can be shrunk.
+pub fn with_harms_as_findings(mut outcome: SeedResult) -> SeedResult {
+    for name in outcome.to_accept.iter().filter(|name| RunHarm::NAMES.contains(&name.as_str())) {
+        outcome.findings.push(GroupedFinding {
+            signature: Signature { id: name.clone(), cause: Cause::Case(String::new()) },
+            weight: Weight::Counts,
+            kind: FindingKind::Liveness,
+            times: 1,
+            at_ns: outcome.sim_ns,
+            example: outcome.doubts.clone().unwrap_or_default(),
+            shortfall: None,
+        });
+    }
+    outcome
+}
+
 /// Runs a scenario once with its own seed, for [`choose`]. `None` if it was aborted.
 ///
 /// # Errors
@@ -184,48 +205,65 @@ impl Shrink {
         go_on: &dyn Fn() -> bool,
         progress: &mut dyn FnMut(ScenarioSize, u64),
     ) -> Option<Shrunk> {
-        let find = |candidate: &Scenario| {
-            let Ok(outcome) = run_once(candidate, self.known_weaknesses, &self.servers, go_on) else {
-                return Some(None);
-            };
-            let outcome = outcome?;
-            let found = outcome.findings.iter().find(|found| found.signature == self.signature).cloned();
-            Some(found.map(|found| (found, outcome)))
-        };
         // Explicit faults can be removed one by one.
         let planned = rcsim_runner::plan_for(scenario, scenario.seed.unwrap_or(1), &self.servers).ok()?;
-        let (found, outcome) = find(&planned)??;
+        let (found, outcome) = self.find(&planned, go_on)??;
         // Comparing with faithful nodes protects such an expectation too, and shows that a fix can make the result pass.
         let keeps_steps = self.due_to.is_empty() && is_drawn_expectation(&found, &planned);
         let keeps_harm = self.due_to.is_empty() && !keeps_steps;
+        let keeps_cluster = keeps_harm && self.keeps_mechanism && !planned.is_generated();
 
         let causes =
             if keeps_harm && self.keeps_mechanism { self.causes(&planned, go_on) } else { Vec::new() };
         let reduced = causes.iter().filter(|(reduced, _)| shrink_state::is_valid(&reduced.to_json()));
-        let reduced =
-            reduced.into_iter().find_map(|(reduced, harm)| Some((reduced, find(reduced)??.1, Some(harm))));
+        let reduced = reduced
+            .into_iter()
+            .find_map(|(reduced, harm)| Some((reduced, self.find(reduced, go_on)??.1, Some(harm))));
         let (start, outcome, cause) = reduced.unwrap_or((&planned, outcome, None));
-        let harm = if keeps_harm { Some(self.harm_of(start, &outcome, cause, go_on)?) } else { None };
+        let harm =
+            if keeps_harm { Some(self.harm_of(start, &outcome, cause, keeps_cluster, go_on)?) } else { None };
 
         let mut show = |candidate: &Scenario| {
-            let Some((again, outcome)) = find(candidate)? else { return Some(false) };
+            let Some((again, outcome)) = self.find(candidate, go_on)? else { return Some(false) };
             match &harm {
                 Some(harm) => self.keeps(harm, candidate, &outcome, go_on),
                 None if keeps_steps => Some(again.example == found.example),
-                None => Some(find(&with(candidate, self.due_to))?.is_none()),
+                None => Some(self.find(&with(candidate, self.due_to), go_on)?.is_none()),
             }
         };
         let mut bench = ShrinkState::new(start.clone(), self.runs, &mut show, progress);
-        match keeps_steps {
-            true => parts::last_drills(&mut bench),
-            false => reduce(&mut bench),
+        // With fewer entries or less time, an expected result would not come on any cluster.
+        let is_missing_result = causes.iter().any(|(_, harm)| harm.is_missing_result());
+        if keeps_steps {
+            parts::last_drills(&mut bench);
+        } else if !is_missing_result {
+            reduce(&mut bench, keeps_cluster);
         }
+        if keeps_cluster {
+            self.prepare_for_changes(&mut bench, go_on);
+        }
+
         let (smallest, runs, stop) = bench.finish();
-        let found = find(&smallest).flatten().map_or(found, |(found, _)| found);
+        let found = self.find(&smallest, go_on).flatten().map_or(found, |(found, _)| found);
         let needs = harm.map_or(NeededFaults::None, |it| it.needs);
         let before = ScenarioSize::of(&planned);
         let after = ScenarioSize::of(&smallest);
         Some(Shrunk { scenario: smallest, found, needs, before, after, runs, stop })
+    }
+
+    /// The finding in a run of this scenario, and the whole result. The inner value is `None` if the run does not have it, and
+    /// the outer one after Ctrl-C.
+    fn find(
+        &self,
+        scenario: &Scenario,
+        go_on: &dyn Fn() -> bool,
+    ) -> Option<Option<(GroupedFinding, SeedResult)>> {
+        let Ok(outcome) = run_once(scenario, self.known_weaknesses, &self.servers, go_on) else {
+            return Some(None);
+        };
+        let outcome = with_harms_as_findings(outcome?);
+        let found = outcome.findings.iter().find(|found| found.signature == self.signature).cloned();
+        Some(found.map(|found| (found, outcome)))
     }
 }
 
@@ -242,7 +280,7 @@ pub(crate) fn shrink_against_base(
     parts::expected_results(&mut bench);
     parts::clients(&mut bench);
     parts::stretches(&mut bench);
-    reduce(&mut bench);
+    reduce(&mut bench, false);
     bench.finish()
 }
 
@@ -255,19 +293,24 @@ pub fn is_drawn_expectation(found: &GroupedFinding, scenario: &Scenario) -> bool
 }
 
 /// Applies all reductions repeatedly until nothing changes.
-fn reduce(bench: &mut ShrinkState<'_>) {
+fn reduce(bench: &mut ShrinkState<'_>, keeps_cluster: bool) {
     loop {
         let before = bench.scenario().clone();
         parts::expected_results(bench);
         parts::entries(bench);
         parts::session_commands(bench);
-        parts::clients(bench);
-        parts::settings(bench);
+        if !keeps_cluster {
+            parts::clients(bench);
+            parts::settings(bench);
+        }
         parts::rules(bench);
-        parts::surroundings(bench);
-        topology::nodes(bench);
-        targets::targets(bench);
-        times::times(bench);
+        parts::texts_and_expectations(bench);
+        if !keeps_cluster {
+            parts::surroundings(bench);
+            topology::nodes(bench);
+        }
+        targets::targets(bench, keeps_cluster);
+        times::times(bench, keeps_cluster);
         parts::seed(bench);
         parts::habits(bench);
         if *bench.scenario() == before || bench.is_over() {

@@ -20,13 +20,14 @@ export function harmsOf(run) {
 }
 
 /**
- * The first finding that no known weakness explains, or else the first loss, or else the first finding.
+ * The harm for which the run has not passed. Otherwise the first finding that no known weakness explains, or else the first
+ * loss, or else the first finding.
  * @param {Run} run
  * @returns {Harm | undefined}
  */
 export function gravestHarm(run) {
   const unexplained = run.findings.filter((finding) => finding.known === null);
-  return inOrder(unexplained.map(harmOf))[0] ?? lossesOf(run)[0] ?? inOrder(run.findings.map(harmOf))[0];
+  return run.failure ?? inOrder(unexplained.map(harmOf))[0] ?? lossesOf(run)[0] ?? inOrder(run.findings.map(harmOf))[0];
 }
 
 /**

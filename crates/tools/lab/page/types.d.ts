@@ -23,6 +23,8 @@ export interface Run {
   /** The successes and errors of each client by interval, and the periods in which it was blocked. */
   clients: { name: string; interval: number; ok: number[]; errors: number[]; blocked: [number, number][] }[];
   lossGroups: LossGroup[];
+  /** When a replay shows the first harm for which the run has not passed. */
+  failure: { ms: number; name: string } | null;
   lines: Line[];
   faults: Fault[];
   /** The entries of the timeline that had no effect, by their number. */

@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 
 use rcsim_explain::NodeStates;
 use rcsim_observe::{BinaryReport, DetailKinds, Details, Observer, Operation, Record, Summary, WorldView};
+use rcsim_report::answer;
 use rcsim_report::secrets::{Secrets, outgoing};
 use rcsim_scenario::Scenario;
 use serde_json::{Value, json};
@@ -159,6 +160,7 @@ impl Recording {
         let of = RunInput { scenario, seed: run.seed };
         let run = FinishedRun::of(of, run, report.clone(), self);
         let mut told = run.until(run.summary.sim_ns);
+        told["answer"]["rows"] = answer::rows_to_json(&answer::rows_of_page(&run.summary));
         applications::add(&run.summary, &mut told);
         if let Some(Subject { title, lines, is_bug }) = subject {
             told["subject"] = json!({ "title": title, "lines": lines, "isBug": is_bug });

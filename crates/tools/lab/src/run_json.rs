@@ -3,10 +3,10 @@
 use std::borrow::Cow;
 
 use rcsim_explain::{NodeStates, RecordedRun};
-use rcsim_observe::{ActionSubject, BinaryReport, Event, Record, Summary};
+use rcsim_observe::{ActionSubject, BinaryReport, Event, Record, RunHarm, Summary};
 use rcsim_report::narration::story;
 use rcsim_report::{Interest, StoryLine, Symbol, VerdictText, results, sentence};
-use rcsim_runner::{Keep, Options, Strictness, judge_on_model, run_observed};
+use rcsim_runner::{Keep, Options, Servers, Strictness, judge_on_model, run_observed};
 use serde_json::{Value, json};
 
 use crate::client_counts::ClientCounts;
@@ -126,6 +126,7 @@ impl FinishedRun {
         // Server binaries do not show who told them.
         told["news"] = if self.binaries.is_empty() { self.news.to_json(end_ns) } else { json!([]) };
         told["headline"] = VerdictText::of(run).short_sentence(run).into();
+        told["failure"] = self.failure(end_ns);
         told["hits"] = hits.into_iter().map(MessageHit::to_json).collect();
         told["goals"] = self.goals.iter().map(Goal::to_json).collect();
         told["messagesEnd"] = self.messages.full_since_ns().map(|at_ns| millis(at_ns as i64)).into();
@@ -137,6 +138,23 @@ impl FinishedRun {
             told.extend(results);
         }
         told
+    }
+
+    /// The moment at which a replay shows the first harm for which the run has not passed, and the name of that harm.
+    fn failure(&self, end_ns: u64) -> Value {
+        let run = rcsim_runner::FinishedRun {
+            scenario: &self.of.scenario,
+            options: &Options::seeded(self.of.seed),
+            servers: &Servers::default(),
+            summary: &self.summary,
+        };
+        let harms = rcsim_runner::harms_of_failure(run);
+        let Some(harm) = harms.first().filter(|it| it.shown_ns() <= end_ns) else { return Value::Null };
+        let finding = rcsim_runner::main_finding(run)
+            .filter(|it| rcsim_runner::excuse(run.scenario, run.options, it).is_none());
+        let name =
+            finding.map(|it| it.id.as_str()).or(self.summary.judgement().harms().next().map(RunHarm::name));
+        json!({ "ms": millis(harm.shown_ns() as i64), "name": name.unwrap_or("outage") })
     }
 
     /// At the end of the scenario, the run ends all faults to judge the recovery. If the page stops there, those ends would

@@ -16,8 +16,12 @@ pub struct TestedHarm {
     pub at_ns: u64,
     /// How far the search came.
     pub outcome: SearchOutcome,
-    /// The cause, or what the search has narrowed it down to, in order of time. Empty with any other outcome.
+    /// The cause, or what the search has narrowed it down to, in order of time. The entries that every experiment had to keep
+    /// are among them.
     pub factors: Vec<Factor>,
+    /// Other factors that are enough for the harm with the run's own seed. It is empty if there are none, or if the budget
+    /// ended before they were found.
+    pub second_way: Vec<Factor>,
     /// The replicas that the experiments made masters beforehand, because they had become masters in the run.
     pub masters: Vec<Place>,
     /// A seed with which these factors alone have the harm.
@@ -32,6 +36,12 @@ impl TestedHarm {
     /// Whether its factors are its cause.
     pub const fn has_cause(&self) -> bool {
         matches!(self.outcome, SearchOutcome::Cause { .. })
+    }
+
+    /// Whether it is a result that should have come, and that a run without faults and actions lacks too.
+    pub fn is_missing_result(&self) -> bool {
+        self.outcome == SearchOutcome::NeverMet
+            || self.factors.iter().any(|it| matches!(it, Factor::Premise(_)))
     }
 
     /// The executions of timeline entries among its factors.
@@ -96,6 +106,10 @@ pub enum Factor {
     Entry(Vec<Executed>),
     /// An action that would have prevented the harm, if a fault had not defeated it.
     Defeated(Vec<Executed>),
+    /// An entry that calls for the expected result, as a crash calls for a failover.
+    Premise(Vec<Executed>),
+    /// An entry without which the harm comes too, but the other entries then meet their nodes in other roles.
+    RoleChange(Vec<Executed>),
 }
 
 impl Factor {
@@ -103,8 +117,16 @@ impl Factor {
     pub fn executions(&self) -> &[Executed] {
         match self {
             Factor::Safeguard(_) => &[],
-            Factor::Entry(executions) | Factor::Defeated(executions) => executions,
+            Factor::Entry(executions)
+            | Factor::Defeated(executions)
+            | Factor::Premise(executions)
+            | Factor::RoleChange(executions) => executions,
         }
+    }
+
+    /// Whether the experiments have shown that the harm needs it.
+    pub const fn is_needed(&self) -> bool {
+        matches!(self, Factor::Safeguard(_) | Factor::Entry(_))
     }
 }
 
@@ -126,11 +148,11 @@ pub enum SearchOutcome {
         odds: Odds,
         /// The most of the same seeds that have the harm without one of them.
         hits_without: u64,
-        /// Whether the whole run still has the harm without one of them.
-        has_second_way: bool,
     },
-    /// The harm needs no entry and no missing safeguard.
+    /// The harm needs no missing safeguard, and no entry apart from those that every experiment had to keep.
     NoFactor(Odds),
+    /// An expected result comes neither without the entries, nor with any choice of them that was tried.
+    NeverMet,
     /// The factors are enough, but too few seeds have the harm to tell which of them are needed.
     Rare(Odds),
     /// The budget ended. If there are factors, they are enough.

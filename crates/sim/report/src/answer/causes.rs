@@ -6,7 +6,7 @@ use rcsim_protocol::phrases::agreeing;
 use rcsim_protocol::{SharedSort, SlotSet};
 
 /// What so many masters did: `were paused`.
-pub(crate) fn past_tense(cause: DownCause, masters: usize) -> String {
+pub fn past_tense(cause: DownCause, masters: usize) -> String {
     let ([one, several, ..], rest) = predicate(cause);
     format!("{} {rest}", agreeing(masters, one, several))
 }

@@ -19,8 +19,6 @@ pub fn to_json(run: &Summary) -> Value {
     let are_losses_known = has_clients && impact.why_losses_are_unknown.is_none();
     let lost = impact.lost_keys();
     let evicted = impact.evicted_keys();
-    let row =
-        |row: &AnswerRow| json!({ "label": row.label, "lines": row.lines, "fine": row.style == Style::Good });
     let operation = |it: &FailedOperation| json!({ "id": it.entry, "at_ms": millis(it.at_ns), "text": crate::failed_operations::in_words(it, run) });
     json!({
         "down_ms": super::TimeDown::of(run).ns().map(millis),
@@ -60,8 +58,15 @@ pub fn to_json(run: &Summary) -> Value {
         "causes": crate::causes::json(run, &impact.causes),
         "advice": crate::advice::json(run),
         "over_time": has_clients.then(|| over_time(impact)),
-        "rows": rows(run, false).iter().map(row).collect::<Value>(),
+        "rows": rows_to_json(&rows(run, false)),
     })
+}
+
+/// The value of the key `rows`.
+pub fn rows_to_json(rows: &[AnswerRow]) -> Value {
+    let row =
+        |row: &AnswerRow| json!({ "label": row.label, "lines": row.lines, "fine": row.style == Style::Good });
+    rows.iter().map(row).collect()
 }
 
 fn data_loss(loss: &DataLoss, run: &Summary) -> Value {

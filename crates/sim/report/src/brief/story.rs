@@ -24,7 +24,9 @@ const AFTERMATH_NS: u64 = 500_000_000;
 /// How much an event adds to a story. If there is too little room, the later kinds go first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Weight {
-    /// Faults, and changes of processes, roles and data.
+    /// Faults, actions and promotions, without which a story makes no sense.
+    Frame,
+    /// Other changes of processes, roles and data.
     Turn,
     /// The steps of a failover, and anything unusual.
     Step,
@@ -122,18 +124,28 @@ impl Excerpt {
     /// Drops the lighter events, and then the middle, until these records fit.
     fn within(run: &Summary, title: String, records: &[Record], level: Interest, room: usize) -> Excerpt {
         let other_faults = count_faults(&run.records, run).saturating_sub(count_faults(records, run));
-        let with_weight = |lightest: Weight| {
-            let kept =
-                Vec::from_iter(records.iter().filter(|record| weight(&record.event) <= lightest).cloned());
+        let with = |is_kept: &dyn Fn(&Record) -> bool| {
+            let kept = Vec::from_iter(records.iter().filter(|record| is_kept(record)).cloned());
             Excerpt::new(title.clone(), narrate(&kept, &run.names, &run.faults, level), other_faults)
         };
-        for lightest in [Weight::Echo, Weight::Step] {
+        let with_weight = |lightest: Weight| with(&|record| weight(&record.event) <= lightest);
+        for lightest in [Weight::Echo, Weight::Step, Weight::Turn] {
             let excerpt = with_weight(lightest);
-            if excerpt.height(run) <= room {
+            if !excerpt.lines.is_empty() && excerpt.height(run) <= room {
                 return excerpt;
             }
         }
-        let mut excerpt = with_weight(Weight::Turn);
+        // The story of a cause has few faults, and must show them all. The last turns are closest to the result.
+        let turns = Vec::from_iter(records.iter().filter(|it| weight(&it.event) == Weight::Turn));
+        for count in (0..turns.len().min(room)).rev() {
+            let last_turns = &turns[turns.len() - count..];
+            let excerpt =
+                with(&|record| weight(&record.event) == Weight::Frame || last_turns.contains(&record));
+            if level == Interest::Detail && !excerpt.lines.is_empty() && excerpt.height(run) <= room {
+                return excerpt;
+            }
+        }
+        let mut excerpt = with_weight(if level == Interest::Detail { Weight::Frame } else { Weight::Turn });
         if excerpt.lines.is_empty() {
             excerpt = with_weight(Weight::Echo);
         }
@@ -197,11 +209,10 @@ fn without_repetitions(mut steps: Vec<Record>, run: &Summary) -> Vec<Record> {
 
 fn weight(event: &Event) -> Weight {
     match event {
-        Event::FaultStarted { .. }
-        | Event::Started { .. }
+        Event::FaultStarted { .. } | Event::Promoted { .. } => Weight::Frame,
+        Event::Started { .. }
         | Event::Exited { .. }
         | Event::Fail { .. }
-        | Event::Promoted { .. }
         | Event::Reconfigured { .. }
         | Event::CannotFailover { .. }
         | Event::VoteDenied { .. }

@@ -1,133 +1,135 @@
-//! The changes that might prevent the losses of a run, the likeliest first. Only a trial shows whether they do.
+//! The changes that might prevent the harm of a run, the likeliest first. Only a trial shows whether they do.
+//!
+//! | Module | Changes |
+//! |---|---|
+//! | `losses` | against lost writes and keys |
+//! | `outages` | of settings, against outages and refused writes |
+//! | `layout` | of replicas, masters and zones |
+//! | `clients` | of the clients' options |
 
-use rcsim_observe::impact::DownCause;
-use rcsim_observe::{EventKind, LossCause, Summary};
+mod clients;
+mod layout;
+mod losses;
+mod outages;
+
+use rcsim_observe::Summary;
+use rcsim_observe::impact::AdviceAim;
 use rcsim_protocol::Settings;
-use rcsim_protocol::settings::AppendFsync;
-use rcsim_scenario::{Expectation, Scenario, Span, StepKind};
+use rcsim_scenario::{Scenario, Span, StepKind};
 
-/// A backlog that holds minutes of heavy writes, in bytes.
-const LARGE_BACKLOG: u64 = 1 << 30;
-/// Half of a shorter node timeout would cause failovers without a fault, in ms.
-const LEAST_HALVED_MS: u64 = 2_000;
 /// The time of an election, on top of the failure detection, in ms.
 const ELECTION_MS: u64 = 3_000;
 
+/// Paths and values for `--set`.
+type Overrides = Vec<(String, String)>;
+
 /// A change to try.
-pub(super) struct Candidate {
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Candidate {
     /// The paths and values for `--set`.
-    pub(super) overrides: Vec<(String, String)>,
+    pub overrides: Vec<(String, String)>,
     /// See [`rcsim_observe::impact::TriedChange::awaited_replicas`].
-    pub(super) awaited_replicas: Option<u32>,
+    pub awaited_replicas: Option<u32>,
+    /// What it costs beyond the figures of a run, as a clause.
+    pub price: String,
 }
 
-pub(super) fn for_losses(run: &Summary, scenario: &Scenario) -> Vec<Candidate> {
-    use LossCause::{
-        AofPolicy, EmptySuccessor, ForcedFailover, ForeignSuccessor, FullResync, IsolatedMaster, LastWords,
-        NoCopyLeft, OldSnapshot, ReplicationWindow, StaleSuccessor,
-    };
-
-    let has = |causes: &[LossCause]| run.losses.iter().any(|loss| causes.contains(&loss.cause));
-    let has_event = |kind: EventKind| run.coverage.contains_key(kind.name());
-    let settings = common_settings(scenario);
-    let has_lost_data = !run.impact.data_losses.is_empty();
-    let is_by_restart = has_lost_data || has(&[EmptySuccessor, FullResync, NoCopyLeft, OldSnapshot]);
-    let has_bad_successor =
-        has(&[StaleSuccessor, ForeignSuccessor]) || (has_lost_data && has_event(EventKind::Promoted));
-    let has_long_syncs = scenario.data.is_some() && has_bad_successor && has_event(EventKind::FullResync);
-    let timeout_ms = settings.cluster_node_timeout.unsigned_abs();
-    let time = |ms: u64| Span::from_millis(ms).to_string();
-
-    let in_entries = |step, key, value: &str| in_expanded_entries(scenario, step, key, value);
-    let set = |name: &str, value: &str| vec![(name.to_owned(), value.to_owned())];
-    let stall_ms = longest_stall_ms(run);
-    let until_synced = in_entries(StepKind::Rollout, "ready", "synced");
-    let changes = [
-        (true, until_synced.clone()),
-        (true, [until_synced, in_entries(StepKind::Rollout, "order", "failover-first")].concat()),
-        (is_by_restart && !settings.appendonly, set("appendonly", "yes")),
-        (
-            is_by_restart && !has_bad_successor,
-            in_entries(
-                StepKind::Restart,
-                "for",
-                &time(timeout_ms.saturating_mul(2).saturating_add(ELECTION_MS)),
-            ),
-        ),
-        (
-            has_long_syncs && run.impact.has_background_writes && settings.repl_backlog_size < LARGE_BACKLOG,
-            set("repl-backlog-size", "1gb"),
-        ),
-        (
-            stall_ms >= timeout_ms,
-            set("cluster-node-timeout", &time(stall_ms.saturating_mul(2).next_multiple_of(1_000))),
-        ),
-        (
-            has(&[IsolatedMaster, LastWords, StaleSuccessor]) && settings.min_replicas_to_write <= 1,
-            // A lag of 0 switches the protection off (RP-23).
-            [set("min-replicas-to-write", "1"), set("min-replicas-max-lag", "1")].concat(),
-        ),
-        (
-            has(&[IsolatedMaster]) && timeout_ms >= LEAST_HALVED_MS,
-            set("cluster-node-timeout", &time(timeout_ms / 2)),
-        ),
-        (has_bad_successor, set("cluster-replica-validity-factor", "1")),
-        (
-            has(&[ForeignSuccessor]) && settings.cluster_allow_replica_migration,
-            set("cluster-allow-replica-migration", "no"),
-        ),
-        (
-            has(&[AofPolicy, LossCause::UnkeptFsync]) && settings.appendfsync != AppendFsync::Always,
-            set("appendfsync", "always"),
-        ),
-        (has(&[AofPolicy]) && settings.no_appendfsync_on_rewrite, set("no-appendfsync-on-rewrite", "no")),
-    ];
-    let fitting = changes.into_iter().filter(|(fits, overrides)| *fits && !overrides.is_empty());
-    let is_unreplicated =
-        has(&[ReplicationWindow, IsolatedMaster, LastWords, StaleSuccessor, ForcedFailover]);
-    fitting
-        .map(|(_, overrides)| Candidate { overrides, awaited_replicas: None })
-        .chain((is_unreplicated && !has_lost_data).then(|| wait(scenario)))
-        .collect()
+/// The changes that fit what this run has recorded.
+pub fn candidates(run: &Summary, scenario: &Scenario, aim: AdviceAim) -> Vec<Candidate> {
+    let mut list = CandidateList { run, scenario, settings: common_settings(scenario), all: Vec::new() };
+    list.add_for_rollouts();
+    if aim == AdviceAim::Loss {
+        list.add_for_losses();
+        return list.all;
+    }
+    list.add_for_layout();
+    list.add_for_outages();
+    if aim != AdviceAim::Outage {
+        list.add_for_requests();
+    }
+    list.all
 }
 
-/// Sets a key in each entry that the reader has expanded into such steps.
-fn in_expanded_entries(scenario: &Scenario, step: StepKind, key: &str, value: &str) -> Vec<(String, String)> {
-    let mut ids = Vec::from_iter(scenario.timeline.iter().filter_map(|entry| entry.parent_for(step)));
-    ids.dedup();
-    let ids = ids.into_iter().filter(|id| scenario.entry(id).is_some());
-    ids.map(|id| (format!("timeline.{id}.{key}"), value.to_owned())).collect()
+struct CandidateList<'a> {
+    run: &'a Summary,
+    scenario: &'a Scenario,
+    /// The settings that the scenario gives to all nodes.
+    settings: Settings,
+    all: Vec<Candidate>,
 }
 
-/// WAIT for all replicas, because any of them may take over. Expectations must then count only the confirmed writes.
-fn wait(scenario: &Scenario) -> Candidate {
-    let replicas = u32::from(scenario.cluster.replicas.max(1));
-    let overrides = scenario
-        .clients
-        .iter()
-        .map(|client| (format!("clients.{}.wait.replicas", client.name), replicas.to_string()));
-    let counts_all = |it: &Expectation| it.lost_writes().is_some_and(|it| it.confirmed_by < Some(replicas));
-    let expectations = scenario.expect.iter().enumerate().filter(|(_, it)| counts_all(it));
-    let limits =
-        expectations.map(|(index, _)| (format!("expect.{index}.confirmed-by"), replicas.to_string()));
-    Candidate { overrides: overrides.chain(limits).collect(), awaited_replicas: Some(replicas) }
+impl CandidateList<'_> {
+    fn add(&mut self, overrides: Overrides, price: impl Into<String>) {
+        if !overrides.is_empty() {
+            self.all.push(Candidate { overrides, awaited_replicas: None, price: price.into() });
+        }
+    }
+
+    fn add_setting(&mut self, name: &str, value: &str, price: impl Into<String>) {
+        self.add(self.setting(name, value), price);
+    }
+
+    /// Sets it for the cluster and for each node that has a value of its own, unless it is in force there.
+    fn setting(&self, name: &str, value: &str) -> Overrides {
+        let with = |value: &str| {
+            let mut settings = self.settings.clone();
+            settings.set(name, value).ok().and_then(|()| settings.get(name))
+        };
+        let wanted = with(value);
+        let mut overrides = Overrides::new();
+        if wanted.is_none() || wanted != self.settings.get(name) {
+            overrides.push((name.to_owned(), value.to_owned()));
+        }
+        for node in &self.scenario.cluster.nodes {
+            if node.settings.iter().any(|(own, value)| own == name && with(value) != wanted) {
+                overrides.push((format!("nodes.{}.settings.{name}", node.name), value.to_owned()));
+            }
+        }
+        overrides
+    }
+
+    fn add_for_rollouts(&mut self) {
+        let until_synced = self.in_expanded_entries(StepKind::Rollout, "ready", "synced");
+        let replicas_first = self.in_expanded_entries(StepKind::Rollout, "order", "failover-first");
+        self.add(until_synced.clone(), "the rollout takes longer, because it waits for each sync");
+        self.add(
+            [until_synced, replicas_first].concat(),
+            "the rollout takes longer, and needs a step that hands each master's slots over",
+        );
+    }
+
+    /// Sets a key in each entry that the reader has expanded into such steps.
+    fn in_expanded_entries(&self, step: StepKind, key: &str, value: &str) -> Overrides {
+        let mut ids =
+            Vec::from_iter(self.scenario.timeline.iter().filter_map(|entry| entry.parent_for(step)));
+        ids.dedup();
+        let ids = ids.into_iter().filter(|id| self.scenario.entry(id).is_some());
+        ids.map(|id| (format!("timeline.{id}.{key}"), value.to_owned())).collect()
+    }
+
+    fn timeout_ms(&self) -> u64 {
+        self.settings.cluster_node_timeout.unsigned_abs()
+    }
+
+    fn add_shorter_timeout(&mut self, timeout_ms: u64) {
+        let timeout = time(timeout_ms);
+        let price = format!("a master that only stalls for more than {timeout} is replaced");
+        self.add_setting("cluster-node-timeout", &timeout, price);
+    }
+
+    fn has_event(&self, kind: rcsim_observe::EventKind) -> bool {
+        self.run.coverage.contains_key(kind.name())
+    }
 }
 
-/// The longest block of a master that was down for it.
-fn longest_stall_ms(run: &Summary) -> u64 {
-    let shards =
-        || run.impact.downtimes.iter().flat_map(|it| &it.shards).filter(|it| it.cause == DownCause::Blocked);
-    let blocks = run.circumstances.blocks.iter().filter(|(place, block)| {
-        shards().any(|it| it.master == Some(*place) && (block.from_ns..block.until_ns).contains(&it.from_ns))
-    });
-    blocks.map(|(_, block)| block.longest_ns / 1_000_000).max().unwrap_or(0)
+fn time(ms: u64) -> String {
+    Span::from_millis(ms).to_string()
 }
 
-/// The settings that the scenario gives to all nodes.
 fn common_settings(scenario: &Scenario) -> Settings {
     let mut settings = Settings::default();
     for (name, value) in &scenario.cluster.settings {
-        // One that the default version lacks is none of those above.
+        // A setting that the default version lacks decides no advice.
         _ = settings.set(name, value);
     }
     settings

@@ -39,6 +39,8 @@ pub(super) struct Experiments<'a> {
     plan: Scenario,
     targets: Arc<FixedTargets>,
     roles: Roles,
+    /// Whether an experiment first promotes the replicas that were masters in the user's run.
+    pub(super) sets_roles: bool,
     checkpoints: Checkpoints,
     runs_left: u64,
     events_left: u64,
@@ -65,6 +67,7 @@ impl<'a> Experiments<'a> {
             original,
             suspects,
             roles: Roles::of(&plan, run),
+            sets_roles: true,
             plan,
             targets: Arc::new(targets),
             checkpoints: Checkpoints::default(),
@@ -76,7 +79,7 @@ impl<'a> Experiments<'a> {
 
     /// The replicas that had become masters in the user's run when the first of these suspects began.
     pub(super) fn masters(&self, kept: &[usize]) -> Vec<Place> {
-        self.roles.new_masters(self.first_start_ns(kept))
+        if self.sets_roles { self.roles.new_masters(self.first_start_ns(kept)) } else { Vec::new() }
     }
 
     fn first_start_ns(&self, kept: &[usize]) -> u64 {

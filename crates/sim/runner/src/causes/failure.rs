@@ -1,14 +1,17 @@
 //! Splits the failure of a run into harms, each of which may have a cause of its own.
 
 use std::cmp::Reverse;
+use std::mem::discriminant;
 
-use rcsim_observe::impact::Downtime;
-use rcsim_observe::{Finding, FindingKind, Record, RunHarm, Summary, Verdict};
+use rcsim_observe::impact::{Downtime, HarmKind};
+use rcsim_observe::{Doubt, Finding, FindingKind, Record, Summary, Verdict};
 use rcsim_protocol::SharedSort;
 use rcsim_scenario::{Count, EventFilter, Expectation, LostWrites, State, Target};
 
 use super::FinishedRun;
+use super::doubts::harms_of_doubts;
 use super::harm::{Harm, shards_down_at, slack_ns};
+use super::moment::shown_ns;
 use crate::expectations::{REPLY_ID, expectation_of_finding};
 use crate::story::StoryFilter;
 use crate::verdict::{Excuse, excuse};
@@ -50,23 +53,19 @@ pub fn harms_of_failure(run: FinishedRun<'_>) -> Vec<Harm> {
             by_finding.push(harms_of_finding(run, finding));
         }
     }
-    if by_finding.is_empty() {
-        return lasting_harms(run);
-    }
     // Each finding gets its turn before the second harm of any.
-    let firsts = Vec::from_iter(by_finding.iter_mut().map(|harms| harms.remove(0)));
-    firsts.into_iter().chain(by_finding.into_iter().flatten()).collect()
-}
-
-/// What an inconclusive run has left broken.
-fn lasting_harms(run: FinishedRun<'_>) -> Vec<Harm> {
-    let impact = &run.summary.impact;
-    let open = impact.downtimes.last().filter(|it| !it.has_ended && run.summary.ending.has_served);
-    let mut harms = Harm::of_lost_keys(run);
-    if run.summary.judgement().harms().any(|harm| matches!(harm, RunHarm::LostData { writes: 1.., .. })) {
-        harms.extend(Harm::of_lost_writes(run, LostWrites::NONE));
-    }
-    harms.extend(open.and_then(Harm::of_downtime));
+    let mut harms = Vec::from_iter(by_finding.iter_mut().map(|harms| harms.remove(0)));
+    // An outage that a finding is about needs no second search.
+    let is_unavailable =
+        summary.findings.iter().any(|it| it.kind == FindingKind::Liveness && ids.contains(&&it.id));
+    let is_told = |own: &Harm, told: &[Harm]| match own.kind {
+        HarmKind::Other(_) => false,
+        HarmKind::Outage { .. } if is_unavailable => true,
+        _ => told.iter().any(|it| discriminant(&it.kind) == discriminant(&own.kind)),
+    };
+    let further = Vec::from_iter(harms_of_doubts(run).into_iter().filter(|it| !is_told(it, &harms)));
+    harms.extend(further);
+    harms.extend(by_finding.into_iter().flatten());
     harms
 }
 
@@ -84,18 +83,54 @@ pub fn harms_of_finding(run: FinishedRun<'_>, finding: &Finding) -> Vec<Harm> {
 
     let mut harms = expected.map(|it| harms_behind(run, finding, it, slack_ns)).unwrap_or_default();
     if harms.is_empty() {
-        harms.push(Harm { at_ns: counted_until_ns(run, finding), ..Harm::of_finding(finding, slack_ns) });
+        let harm = Harm { at_ns: counted_until_ns(run, finding), ..Harm::of_finding(finding, slack_ns) };
+        harms.push(harm.shown_at(shown_ns(run.summary, finding, expected)));
     }
     // A drawn expectation holds only after all earlier steps, so it would fail without them on a correct server too.
     let check = finding.facts.expectation.as_ref().and_then(|it| it.check.as_ref());
     let entry = check.or(finding.facts.entry.as_ref()).and_then(|id| run.scenario.entry(id));
     let is_expected = expected.is_some() || finding.id == REPLY_ID || check.is_some();
     let is_drawn = is_expected && entry.map_or(run.scenario.draws_everything(), |it| it.origin.is_drawn());
-    // What has not happened yet does not happen without the faults either.
-    if is_drawn || finding.facts.shortfall.as_ref().is_some_and(|it| it.is_open) {
-        harms.iter_mut().for_each(|harm| harm.is_testable = false);
+    let may_need_entry = is_expected && !expected.is_some_and(is_only_a_limit);
+    for harm in &mut harms {
+        harm.is_testable = !is_drawn && finding.facts.verdict != Some(Verdict::Unknown);
+        if may_need_entry {
+            let missed = finding.clone();
+            harm.is_met = Some(Box::new(move |other| meets(other, &missed)));
+        }
     }
     harms
+}
+
+/// Whether an expectation only limits something bad, so that no fault and no action can be needed to meet it.
+fn is_only_a_limit(expected: &Expectation) -> bool {
+    match expected {
+        Expectation::Never { .. } | Expectation::Availability { .. } | Expectation::Answered { .. } => true,
+        Expectation::Event { count, .. }
+        | Expectation::Seen { count, .. }
+        | Expectation::StaleReads { count, .. }
+        | Expectation::LostAcknowledgedWrites(LostWrites { count, .. }) => count.at_least == 0,
+        Expectation::LongestOutage { limits, .. } | Expectation::TimeDown { limits, .. } => {
+            limits.0.at_least.is_none()
+        }
+        Expectation::Linearizable(is_wanted) => *is_wanted,
+        _ => false,
+    }
+}
+
+/// Whether a run has judged and met the expectation that this finding of another run has missed.
+fn meets(run: &Summary, missed: &Finding) -> bool {
+    let is_same = |it: &Finding| {
+        it.kind == FindingKind::Expectation
+            && (&it.facts.expectation, &it.facts.entry) == (&missed.facts.expectation, &missed.facts.entry)
+    };
+    let is_unreached = |doubt: &Doubt| matches!(doubt, Doubt::UnreachedEntry(_));
+    // The id of a finding is the label of its expectation, and the way in which that was missed.
+    let is_open =
+        |label: &str| missed.id.strip_prefix(label).is_some_and(|it| it.is_empty() || it.starts_with('-'));
+    !run.findings.iter().any(is_same)
+        && !run.unchecked.iter().any(|it| is_open(&it.id))
+        && !run.judgement().doubts.iter().any(is_unreached)
 }
 
 /// The latest time at which a fault can be a cause of this finding, in ns. That is usually the finding's own time.
@@ -164,9 +199,9 @@ fn long_outages(run: &Summary, counts_writes: bool, most_ns: u64) -> Vec<Harm> {
         let Downtime { from_ns, until_ns, .. } = *outage;
         let is_same =
             move |it: &Downtime| it.length_ns() > most_ns && it.from_ns < until_ns && from_ns < it.until_ns;
-        let kind = Harm::of_downtime(outage)?.kind;
+        let kind = Harm::of_downtime(outage, counts_writes)?.kind;
         let harm = Harm::new(kind, until_ns, move |other| all(other, counts_writes).iter().any(is_same));
-        Some(harm.ending_at(until_ns.saturating_add(most_ns)))
+        Some(harm.ending_at(until_ns.saturating_add(most_ns)).shown_at(from_ns + most_ns))
     };
     outages.into_iter().filter_map(harm_of).collect()
 }

@@ -25,14 +25,44 @@ pub struct Harm {
     pub(super) end_ns: Option<u64>,
     /// The entry whose own failure it is. Every experiment keeps that entry.
     pub(super) about: Option<String>,
+    /// When it can be seen best, in ns.
+    pub(super) shown_ns: u64,
     pub(super) is_testable: bool,
-    pub(super) is_in: Box<dyn Fn(&Summary) -> bool>,
+    pub(super) is_in: RunTest,
+    /// If it is a missed expectation that may need a fault or an action to be met: whether another run meets that.
+    pub(super) is_met: Option<RunTest>,
 }
+
+type RunTest = Box<dyn Fn(&Summary) -> bool>;
 
 impl Harm {
     /// A harm that `is_in` recognises in a whole run, and to which nothing after `at_ns` has added.
     pub fn new(kind: HarmKind, at_ns: u64, is_in: impl Fn(&Summary) -> bool + 'static) -> Harm {
-        Harm { kind, at_ns, end_ns: None, about: None, is_testable: true, is_in: Box::new(is_in) }
+        Harm {
+            kind,
+            at_ns,
+            end_ns: None,
+            about: None,
+            shown_ns: at_ns,
+            is_testable: true,
+            is_in: Box::new(is_in),
+            is_met: None,
+        }
+    }
+
+    /// What happened.
+    pub const fn kind(&self) -> &HarmKind {
+        &self.kind
+    }
+
+    /// The moment at which a replay shows it, in ns.
+    pub const fn shown_ns(&self) -> u64 {
+        self.shown_ns
+    }
+
+    /// The same harm, which a replay shows at this time.
+    pub(super) fn shown_at(self, shown_ns: u64) -> Harm {
+        Harm { shown_ns, ..self }
     }
 
     /// The same harm, if it is the failure of this timeline entry.
@@ -52,6 +82,7 @@ impl Harm {
             at_ns: self.at_ns,
             outcome: SearchOutcome::NotTried,
             factors: Vec::new(),
+            second_way: Vec::new(),
             masters: Vec::new(),
             seed,
             story: Vec::new(),
@@ -59,14 +90,20 @@ impl Harm {
         }
     }
 
-    /// The losses among the writes that `wanted` counts, the largest first.
+    /// The losses among the writes that `wanted` counts, the largest first. If `wanted` allows some, the loss that exceeds
+    /// that number comes before the others.
     pub fn of_lost_writes(run: FinishedRun<'_>, wanted: LostWrites) -> Vec<Harm> {
         let mut losses = Vec::from_iter(counted(run.summary, wanted));
         losses.shared_sort_by_key(|loss| (loss.owner, loss.noticed_ns));
         let is_together =
             |a: &&Loss, b: &&Loss| a.owner == b.owner && b.noticed_ns - a.noticed_ns < ONE_LOSS_NS;
         let mut groups = Vec::from_iter(losses.chunk_by(is_together));
-        groups.shared_sort_by_key(|group| (Reverse(group.len()), group[0].noticed_ns));
+        let mut times_ns = Vec::from_iter(losses.iter().map(|loss| loss.noticed_ns));
+        times_ns.shared_sort();
+        let exceeded_ns =
+            wanted.count.at_most.filter(|most| *most > 0).and_then(|most| times_ns.get(most as usize));
+        let exceeds = |group: &[&Loss]| group.iter().any(|loss| Some(&loss.noticed_ns) == exceeded_ns);
+        groups.shared_sort_by_key(|group| (!exceeds(group), Reverse(group.len()), group[0].noticed_ns));
         groups.into_iter().map(|group| Harm::of_loss(group, wanted, slack_ns(run))).collect()
     }
 
@@ -121,20 +158,27 @@ impl Harm {
     pub fn of_outage(slots: SlotSet, master: Option<Place>, period: Range<u64>, counts_writes: bool) -> Harm {
         let kind = HarmKind::Outage { slots: slots.clone(), master, from_ns: period.start };
         let until_ns = period.end;
+        let shown_ns = period.start + ((period.end - period.start) / 2).min(SECOND_NS);
         let is_in = move |other: &Summary| {
             let all = if counts_writes { &other.impact.write_downtimes } else { &other.impact.downtimes };
             time_down(all, &slots, &period) * 2 > period.end - period.start
         };
-        Harm::new(kind, until_ns, is_in).ending_at(until_ns)
+        Harm::new(kind, until_ns, is_in).ending_at(until_ns).shown_at(shown_ns)
     }
 
-    /// The part of an outage that lasted longest for a reason of its own.
-    pub fn of_downtime(downtime: &Downtime) -> Option<Harm> {
+    /// The part of an outage that lasted longest for a reason of its own. With `counts_writes`, it is one of the periods
+    /// without writes.
+    pub fn of_downtime(downtime: &Downtime, counts_writes: bool) -> Option<Harm> {
         let until_ns = |shard: &ShardDowntime| shard.until_ns.unwrap_or(downtime.until_ns);
         let rank =
             |shard: &&ShardDowntime| (shard.cause != DownCause::ClusterDown, until_ns(shard) - shard.from_ns);
         let shard = downtime.shards.iter().rev().max_by_key(rank)?;
-        Some(Harm::of_outage(shard.slots.clone(), shard.master, shard.from_ns..until_ns(shard), false))
+        Some(Harm::of_outage(
+            shard.slots.clone(),
+            shard.master,
+            shard.from_ns..until_ns(shard),
+            counts_writes,
+        ))
     }
 
     /// A deadline that was missed with these slots down. In another run they must be down for the same reason.

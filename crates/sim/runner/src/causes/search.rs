@@ -4,15 +4,18 @@
 //! that has nothing to do with it. Delta debugging with one seed therefore only narrows the suspects down, and other
 //! seeds decide which of them are needed.
 
+mod premise;
+mod result;
+
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use rcsim_observe::Summary;
-use rcsim_observe::impact::{Factor, Odds, SearchOutcome, TestedHarm};
+use rcsim_observe::impact::{Odds, SearchOutcome, TestedHarm};
 
 use super::experiments::{Experiments, OutOfBudget};
-use super::harm::{Harm, slack_ns};
-use super::story::{Sighting, common_records, sightings};
+use super::harm::Harm;
+use super::story::{Sighting, sightings};
 
 /// Other seeds are tried until so many have the harm, or twice as many if that leaves a doubt.
 const ENOUGH_HITS: u64 = 4;
@@ -26,6 +29,8 @@ const MOST_NARROWED: usize = 5;
 #[derive(Clone, Default)]
 struct Trial {
     has_harm: bool,
+    /// Whether it meets the expectation whose miss is the harm.
+    is_met: bool,
     /// What happened in it, if it has the harm and its suspects met the same roles as in the user's run.
     witness: Option<Rc<[Sighting]>>,
 }
@@ -37,11 +42,16 @@ struct Search<'s, 'a> {
     trials: BTreeMap<(Vec<usize>, u64), Trial>,
     /// The suspects that began in time. These and the following lists hold ascending indexes.
     all: Vec<usize>,
-    /// The suspects that every experiment has, because the harm is their own failure.
+    /// The suspects that every experiment has, because the harm is their own failure, or because they are `premises`.
     given: Vec<usize>,
+    /// The suspects that call for the expected result.
+    premises: Vec<usize>,
     kept: Vec<usize>,
     /// The actions among `kept` that the harm does not need, but without which it would not need a fault either.
     defeated: Vec<usize>,
+    /// The suspects among `kept` that only give the nodes the roles which they had in the user's run.
+    role_changes: Vec<usize>,
+    second_way: Vec<usize>,
     seed: u64,
     witness: Rc<[Sighting]>,
     has_restarted: bool,
@@ -70,7 +80,10 @@ pub(super) fn cause_of(harm: &Harm, experiments: &mut Experiments<'_>) -> Tested
         kept: all.clone(),
         all,
         given,
+        premises: Vec::new(),
         defeated: Vec::new(),
+        role_changes: Vec::new(),
+        second_way: Vec::new(),
         seed: run.seed,
         witness: Rc::default(),
         has_restarted: false,
@@ -84,6 +97,9 @@ impl Search<'_, '_> {
         if !self.adopt(self.all.clone(), self.seed)? {
             return Ok(SearchOutcome::NotRepeated);
         }
+        if self.harm.is_met.is_some() && self.trial(&[], self.seed)?.has_harm && !self.keep_premises()? {
+            return Ok(SearchOutcome::NeverMet);
+        }
         self.keep_latest()?;
         // Faults go before actions. Without its handover, a restart causes the very loss that the handover was to prevent.
         self.reduce(Removable::Faults)?;
@@ -95,10 +111,14 @@ impl Search<'_, '_> {
         }
         let (odds, hits_without) = self.remove_luck(Removable::All)?;
 
-        Ok(match self.kept.len() {
+        Ok(match self.kept.len() - self.role_changes.len() {
             0 => SearchOutcome::NoFactor(odds),
             2.. if odds.hits < FEWEST_HITS => SearchOutcome::Rare(odds),
-            _ => SearchOutcome::Cause { odds, hits_without, has_second_way: self.has_second_way()? },
+            _ => {
+                // The cause is known even if the budget ends here.
+                self.second_way = self.find_second_way().unwrap_or_default();
+                SearchOutcome::Cause { odds, hits_without }
+            }
         })
     }
 
@@ -175,6 +195,7 @@ impl Search<'_, '_> {
                 continue;
             }
             let mut most_without = 0;
+            let mut role_changes = Vec::new();
             for suspect in self.loose(removable) {
                 let fewer = without(&self.kept, &[suspect]);
                 // Half as many hits show that it is not needed. Of a small sample, that could be chance.
@@ -193,8 +214,17 @@ impl Search<'_, '_> {
                     }
                 }
                 if !self.defeated.contains(&suspect) {
-                    most_without = most_without.max(self.count_harms(&fewer, odds.seeds)?);
+                    let is_entry = self.experiments.suspects[suspect].safeguard.is_none();
+                    match self.count_harms(&fewer, odds.seeds)? {
+                        count if is_entry && count > 0 && 2 * count >= odds.hits => {
+                            role_changes.push(suspect)
+                        }
+                        count => most_without = most_without.max(count),
+                    }
                 }
+            }
+            if removable == Removable::All {
+                self.role_changes = role_changes;
             }
             return Ok((odds, most_without));
         }
@@ -219,20 +249,30 @@ impl Search<'_, '_> {
         Ok(true)
     }
 
-    /// Whether the user's run has the harm even without one part of the cause. A user who removes a cause removes one fault,
-    /// and another may take its place, as when any two of three outages are too long together.
-    fn has_second_way(&mut self) -> Result<bool, OutOfBudget> {
+    /// The suspects with which the user's run has the harm even without one part of the cause; empty if there are none. A user
+    /// who removes a cause removes one fault, and another may take its place, as when any two of three outages are too long
+    /// together.
+    fn find_second_way(&mut self) -> Result<Vec<usize>, OutOfBudget> {
         if self.kept == self.all {
-            return Ok(false);
+            return Ok(Vec::new());
         }
         let faults = self.loose(Removable::Faults);
-        let seed = self.experiments.original.summary.seed;
-        for part in if faults.is_empty() { self.kept.clone() } else { faults } {
-            if self.trial(&without(&self.all, &[part]), seed)?.witness.is_some() {
-                return Ok(true);
+        let own_seed = self.experiments.original.summary.seed;
+        let parts = if faults.is_empty() { self.kept.clone() } else { faults };
+        for part in without(&parts, &self.role_changes) {
+            let others = without(&self.all, &[part]);
+            if self.trial(&others, own_seed)?.witness.is_some() {
+                let cause = (self.kept.clone(), self.seed, Rc::clone(&self.witness), self.defeated.clone());
+                let found = self.adopt(others, own_seed).and_then(|_| self.reduce(Removable::All));
+                let second_way = self.kept.clone();
+                (self.kept, self.seed, self.witness, self.defeated) = cause;
+                // A part of the cause that is enough with one lucky seed is no other way.
+                let is_new =
+                    !without(&second_way, &self.kept).is_empty() && second_way.len() <= MOST_NARROWED;
+                return found.map(|()| if is_new { second_way } else { Vec::new() });
             }
         }
-        Ok(false)
+        Ok(Vec::new())
     }
 
     /// Tries other seeds until `enough` have the harm.
@@ -281,11 +321,15 @@ impl Search<'_, '_> {
             return Ok(known.clone());
         }
         let kept = self.with_given(suspects);
-        let harmed =
-            self.experiments.run(&kept, seed, self.harm.end_ns)?.filter(|run| (self.harm.is_in)(run));
+        let run = self.experiments.run(&kept, seed, self.harm.end_ns)?;
+        let is_met = run.as_ref().zip(self.harm.is_met.as_ref()).is_some_and(|(run, is_met)| is_met(run));
+        let harmed = run.filter(|run| (self.harm.is_in)(run));
         let counts = |run: &&Summary| self.experiments.has_same_roles(&kept, run);
-        let trial =
-            Trial { has_harm: harmed.is_some(), witness: harmed.as_ref().filter(counts).map(sightings) };
+        let trial = Trial {
+            has_harm: harmed.is_some(),
+            is_met,
+            witness: harmed.as_ref().filter(counts).map(sightings),
+        };
         self.trials.insert(key, trial.clone());
         Ok(trial)
     }
@@ -306,41 +350,6 @@ impl Search<'_, '_> {
             false => removable != Removable::Faults && !self.defeated.contains(it),
         };
         self.kept.iter().copied().filter(may_go).collect()
-    }
-
-    fn result(&self, outcome: SearchOutcome) -> TestedHarm {
-        let original = self.experiments.original;
-        let tested = TestedHarm { outcome, ..self.harm.untested(self.seed) };
-        let is_named = match outcome {
-            SearchOutcome::Cause { .. } | SearchOutcome::NoFactor(_) => true,
-            _ => self.kept.len() <= MOST_NARROWED && self.kept != self.all,
-        };
-        if !is_named {
-            return tested;
-        }
-        let factor = |index: &usize| {
-            let suspect = &self.experiments.suspects[*index];
-            match suspect.safeguard {
-                Some(rule) => Factor::Safeguard(rule),
-                None if self.defeated.contains(index) => Factor::Defeated(suspect.executions.clone()),
-                None => Factor::Entry(suspect.executions.clone()),
-            }
-        };
-        let kept = self.with_given(&self.kept);
-        let executions =
-            Vec::from_iter(kept.iter().flat_map(|it| &self.experiments.suspects[*it].executions).copied());
-        TestedHarm {
-            factors: self.kept.iter().map(factor).collect(),
-            masters: self.experiments.masters(&kept),
-            story: common_records(
-                original.summary,
-                &executions,
-                &self.witness,
-                self.harm.at_ns,
-                slack_ns(original),
-            ),
-            ..tested
-        }
     }
 }
 

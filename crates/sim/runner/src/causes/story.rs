@@ -5,6 +5,7 @@ use std::rc::Rc;
 use rcsim_observe::impact::Executed;
 use rcsim_observe::{Event, EventKind, Place, Record, Summary};
 
+use super::roles::victims;
 use crate::story::StoryFilter;
 
 /// An event of a node, as far as it is the same with another seed.
@@ -76,4 +77,27 @@ pub(super) fn common_records(
         .filter(is_common)
         .cloned()
         .collect()
+}
+
+/// Adds the earlier promotions among those of `masters` that have given its role to a node which these executions hit.
+pub(super) fn add_promotions(
+    story: &mut Vec<Record>,
+    run: &Summary,
+    executions: &[Executed],
+    masters: &[Place],
+) {
+    let facts = || executions.iter().map(|it| &run.faults[it.fault].executions[it.round]);
+    let from_ns = facts().map(|it| it.start_ns).min().unwrap_or(0);
+    let hit = Vec::from_iter(facts().flat_map(|it| victims(it, run)));
+    for &master in masters {
+        let is_promotion = |it: &&Record| {
+            it.at_ns < from_ns && it.place == Some(master) && it.event.kind() == EventKind::Promoted
+        };
+        let Some(promotion) = run.records.iter().rfind(is_promotion) else { continue };
+        let Event::Promoted { old_master, .. } = promotion.event else { continue };
+        let old_master = old_master.and_then(|it| run.names.nodes.get(it.index())?.1);
+        if hit.contains(&master) || old_master.is_some_and(|it| hit.contains(&it)) {
+            story.insert(story.partition_point(|it| it.at_ns <= promotion.at_ns), promotion.clone());
+        }
+    }
 }

@@ -22,6 +22,8 @@ pub(super) struct Suspect {
     /// The timeline index and the round of each execution, and of the marks of a rollout that wait for them.
     pub(super) steps: Vec<(usize, u32)>,
     pub(super) is_fault: bool,
+    /// Whether rcsim has drawn it, so that no expectation of the user is about its result.
+    pub(super) is_drawn: bool,
     /// When it began in the run, in ns.
     pub(super) start_ns: u64,
     /// With no seed does it begin before this time, in ns.
@@ -86,6 +88,7 @@ impl Suspect {
             steps: vec![(index, round as u32)],
             is_fault: ledger.kind.is_some_and(ActionKind::is_fault),
             start_ns: ledger.executions[round].start_ns,
+            is_drawn: ledger.is_drawn,
             ..Suspect::default()
         }
     }
@@ -196,7 +199,7 @@ fn sides(execution: &FaultExecution) -> Vec<Vec<String>> {
     if execution.sides.is_empty() { vec![execution.targets.to_vec()] } else { execution.sides.to_vec() }
 }
 
-fn is_random(target: &Target) -> bool {
+pub(super) fn is_random(target: &Target) -> bool {
     match target {
         Target::One | Target::OneOf(_) | Target::Minority | Target::Majority => true,
         Target::List(members) => members.iter().any(is_random),

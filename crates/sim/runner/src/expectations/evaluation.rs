@@ -4,7 +4,7 @@ use rcsim_check::OperationLog;
 use rcsim_observe::impact::DataLoss;
 use rcsim_observe::impact::Requests;
 use rcsim_observe::{Examined, ExpectationPosition, LastingOutage, Loss, Subject};
-use rcsim_protocol::SLOT_COUNT;
+use rcsim_protocol::{SLOT_COUNT, SharedSort};
 use rcsim_scenario::{Count, Expectation, FaultTimes, State};
 use rcsim_world::World;
 
@@ -80,11 +80,14 @@ impl TrackedExpectation {
         }
     }
 
-    /// The first write to which it refers, if it is about lost writes.
+    /// The first lost write that it does not allow, if it is about lost writes. If it misses its aim in another way, that is the
+    /// first of all.
     pub(super) fn first_loss(&self, end: &RunEnd<'_>) -> Option<Loss> {
         let wanted = self.spec.lost_writes()?;
-        let losses = end.ledger.losses().into_iter();
-        losses.filter(|loss| wanted.counts(loss)).min_by_key(|loss| loss.noticed_ns)
+        let mut losses = Vec::from_iter(end.ledger.losses().into_iter().filter(|loss| wanted.counts(loss)));
+        losses.shared_sort_by_key(|loss| loss.noticed_ns);
+        let allowed = wanted.count.at_most.filter(|most| *most < losses.len() as u64);
+        losses.into_iter().nth(allowed.unwrap_or(0) as usize)
     }
 
     /// The time of its miss, in ns. A replay opens at this time, so it is the end of the run only if no earlier

@@ -38,14 +38,15 @@ impl MissedExpectation {
         self.finding.facts.shortfall = Some(Shortfall { is_open, ..shortfall });
     }
 
-    /// Moves the finding to the time and place of the first loss, and adds its cause, so that its explanation starts
+    /// Moves the finding to the time and place of the first loss that is not allowed, and adds its cause, so that its explanation starts
     /// there.
-    pub(super) fn trace_to(&mut self, loss: &Loss) {
+    pub(super) fn trace_to(&mut self, loss: &Loss, allows_some: bool) {
         let finding = &mut self.finding;
         let cause = loss.cause.sentence();
         finding.at_ns = loss.noticed_ns;
         finding.places = loss.acknowledged_by.into_iter().chain([loss.owner]).collect();
-        finding.text = format!("{}; cause of the first loss: {cause}", finding.text);
+        let which = if allows_some { "first loss beyond the limit" } else { "first loss" };
+        finding.text = format!("{}; cause of the {which}: {cause}", finding.text);
         finding.facts.case = format!("{}; cause of the first loss: {cause}", finding.facts.case);
     }
 }

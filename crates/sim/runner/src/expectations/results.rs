@@ -105,7 +105,11 @@ impl ExpectationResults {
         let id = format!("{}{}", item.label, miss.suffix());
         let mut found = MissedExpectation::new(id, item.missed_ns(end.now_ns), &text, &seen, miss);
         if let Some(loss) = item.first_loss(end) {
-            found.trace_to(&loss);
+            let limit = item.spec.lost_writes().and_then(|it| it.count.at_most);
+            found.trace_to(
+                &loss,
+                limit.is_some_and(|most| (1..item.tally.number - item.lost_data_keys).contains(&most)),
+            );
         }
         found.describe(shortfall::of(&item, &seen));
         found.finding.facts.expectation = Some(item.position);

@@ -58,6 +58,8 @@ enum Step<'a> {
 #[derive(Default)]
 struct Master {
     slots: SlotSet,
+    /// The slots that another master has served since. A master that is blocked does not learn of that.
+    outdated: SlotSet,
     /// Why it lacks the slots that it had earlier.
     absence: Option<DownCause>,
     refusal: Option<DownCause>,
@@ -80,6 +82,7 @@ impl Master {
         match step {
             Step::Change(change) => {
                 self.slots = self.slots.without(&set_of(&change.lost)).union(&set_of(&change.gained));
+                self.outdated = self.outdated.intersection(&self.slots);
                 self.absence = Some(change.cause);
             }
             Step::Refuse(cause) => self.refusal = *cause,
@@ -141,9 +144,13 @@ impl Replay {
             return;
         };
         let serving = master.serving();
+        let masters = &mut self.masters;
         self.down.retain_mut(|(index, slots)| {
-            *slots = slots.without(&serving);
             let shard = &mut last.shards[*index];
+            if let Some(old) = shard.last_cause().0.and_then(|old| masters.get_mut(&old)) {
+                old.outdated = old.outdated.union(&slots.intersection(&serving));
+            }
+            *slots = slots.without(&serving);
             // Slots that return one by one would give thousands of parts, so only a greater part gets its own end.
             if slots.len() < shard.slots.len().div_ceil(2)
                 || (shard.from_ns == now_ns && *slots != shard.slots)
@@ -156,6 +163,9 @@ impl Replay {
             }
             !slots.is_empty()
         });
+        if let Some(master) = masters.get_mut(&place) {
+            master.outdated = master.outdated.without(&serving);
+        }
     }
 
     /// Notes what keeps slots down after a change of a master that has them or had them.
@@ -163,8 +173,10 @@ impl Replay {
         let Some(last) = self.downtimes.last_mut() else { return };
         for (index, slots) in &self.down {
             let shard = &mut last.shards[*index];
-            let has_most =
-                |place: &Place| self.masters[place].slots.intersection(slots).len() > slots.len() / 2;
+            let has_most = |place: &Place| {
+                let master = &self.masters[place];
+                master.slots.intersection(slots).without(&master.outdated).len() > slots.len() / 2
+            };
             let holder = match has_most(&place) {
                 true => Some(place),
                 false if shard.last_cause().0 == Some(place) => self.masters.keys().copied().find(has_most),

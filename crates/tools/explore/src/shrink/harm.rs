@@ -6,7 +6,7 @@ use rcsim_observe::impact::{Factor, HarmKind, TestedHarm};
 use rcsim_runner::{FinishedRun, Options, SearchBudget};
 use rcsim_scenario::{Scenario, Span, When};
 
-use super::{NeededFaults, Shrink, run_once};
+use super::{NeededFaults, Shrink, run_once, with_harms_as_findings};
 use crate::outcome::{RunConclusion, SeedResult};
 use crate::signature::Signature;
 
@@ -14,6 +14,9 @@ use crate::signature::Signature;
 const NEVER: Span = Span::from_secs(1_000_000_000);
 /// Shrinking starts from the cause of one of the first so many harms.
 const HARMS_TRIED: usize = 3;
+/// A scenario that fails only by a hair would pass after any change. So it must still fail with those of these seeds with
+/// which it failed at first.
+const OTHER_SEEDS: [u64; 3] = [101, 102, 103];
 
 /// What every smaller scenario must have in common with the one from which shrinking starts.
 pub(super) struct KeptHarm {
@@ -24,6 +27,7 @@ pub(super) struct KeptHarm {
     gravest: RunConclusion,
     has_replicas: bool,
     has_failover: bool,
+    other_seeds: Vec<u64>,
 }
 
 impl Shrink {
@@ -37,14 +41,24 @@ impl Shrink {
         let search = || {
             let summary = &rcsim_runner::run_observed(plan, &options, go_on, &mut ());
             let run = FinishedRun { scenario: plan, options: &options, servers: &self.servers, summary };
-            let finding = summary.findings.iter().find(|it| Signature::of(summary, it) == self.signature)?;
-            let mut harms = rcsim_runner::harms_of_finding(run, finding);
+            let mut harms =
+                match summary.findings.iter().find(|it| Signature::of(summary, it) == self.signature) {
+                    Some(finding) => rcsim_runner::harms_of_finding(run, finding),
+                    None => {
+                        let harm = summary.judgement().harms().find(|it| it.name() == self.signature.id)?;
+                        rcsim_runner::harms_of_run_harm(run, harm)
+                    }
+                };
             harms.truncate(HARMS_TRIED);
             let tested = run
                 .find_causes(&harms, SearchBudget::THOROUGH, go_on)
                 .into_iter()
-                .filter(TestedHarm::has_cause);
-            Some(tested.map(|harm| (rcsim_runner::reduced_scenario(plan, summary, &harm), harm)).collect())
+                .filter(|it| it.has_cause() || it.is_missing_result());
+            let reduced = |harm: &TestedHarm| match harm.factors.is_empty() {
+                true => plan.clone(),
+                false => rcsim_runner::reduced_scenario(plan, summary, harm),
+            };
+            Some(tested.map(|harm| (reduced(&harm), harm)).collect())
         };
         // The finding may be a panic of rcsim itself.
         crate::threads::guarded(search).ok().flatten().unwrap_or_default()
@@ -56,6 +70,7 @@ impl Shrink {
         start: &Scenario,
         outcome: &SeedResult,
         cause: Option<&TestedHarm>,
+        keeps_cluster: bool,
         go_on: &dyn Fn() -> bool,
     ) -> Option<KeptHarm> {
         let faults = faults_of(start).len();
@@ -75,7 +90,14 @@ impl Shrink {
             gravest: RunConclusion::Bug,
             has_replicas: self.keeps_mechanism && is_of_users && start.cluster.replicas > 0,
             has_failover: is_outage && has_failover(outcome),
+            other_seeds: Vec::new(),
         };
+        // Runs of real processes are too slow for that.
+        if keeps_cluster && self.servers.is_empty() && !start.runs_programs() {
+            for seed in OTHER_SEEDS {
+                kept.other_seeds.extend(self.fails_with(start, seed, go_on)?.then_some(seed));
+            }
+        }
         for needs in [NeededFaults::Each, NeededFaults::Some] {
             if (is_reduced || needs == NeededFaults::Some)
                 && let Some(gravest) = self.gravest_without(start, needs, go_on)?
@@ -103,10 +125,23 @@ impl Shrink {
         let is_alike = faults_of(candidate).len() >= harm.faults
             && (!harm.has_replicas || candidate.cluster.replicas > 0)
             && (!harm.has_failover || has_failover(outcome));
-        if !is_alike || harm.needs == NeededFaults::None {
-            return Some(is_alike);
+        if !is_alike {
+            return Some(false);
         }
-        Some(self.gravest_without(candidate, harm.needs, go_on)?.is_some_and(|it| it <= harm.gravest))
+        for seed in &harm.other_seeds {
+            if !self.fails_with(candidate, *seed, go_on)? {
+                return Some(false);
+            }
+        }
+        Some(
+            harm.needs == NeededFaults::None
+                || self.gravest_without(candidate, harm.needs, go_on)?.is_some_and(|it| it <= harm.gravest),
+        )
+    }
+
+    /// Whether a scenario has the finding with another seed. `None` after Ctrl-C.
+    fn fails_with(&self, scenario: &Scenario, seed: u64, go_on: &dyn Fn() -> bool) -> Option<bool> {
+        Some(self.find(&Scenario { seed: Some(seed), ..scenario.clone() }, go_on)?.is_some())
     }
 
     /// The gravest end of the runs without all faults, and without each if all are needed. The inner value is `None` if
@@ -128,7 +163,7 @@ impl Shrink {
             let Ok(outcome) = run_once(&healthy, self.known_weaknesses, &self.servers, go_on) else {
                 return Some(None);
             };
-            let outcome = outcome?;
+            let outcome = with_harms_as_findings(outcome?);
             let has_failed = outcome.ended >= RunConclusion::Judged(rcsim_observe::Verdict::Liveness);
             if has_failed || outcome.findings.iter().any(|it| it.signature == self.signature) {
                 return Some(None);

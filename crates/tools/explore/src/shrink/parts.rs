@@ -201,14 +201,18 @@ fn restore(without: &mut RuleSet, kept: Rule) {
     *without = rest;
 }
 
-/// Resets devices, expectations and everything else with a default value.
-pub(super) fn surroundings(bench: &mut ShrinkState<'_>) {
+/// Removes what is only for readers, and the expectations that the finding is not about.
+pub(super) fn texts_and_expectations(bench: &mut ShrinkState<'_>) {
     bench.try_out(|scenario| {
         scenario.description = None;
         scenario.lesson.clear();
         scenario.log.clear();
     });
     bench.thin_out(|scenario| &mut scenario.expect);
+}
+
+/// Resets the devices and everything else with a default value.
+pub(super) fn surroundings(bench: &mut ShrinkState<'_>) {
     bench.thin_out(|scenario| &mut scenario.accept);
     bench.try_out(|scenario| scenario.network = NetworkSpec::default());
     bench.try_out(|scenario| scenario.disk = DiskSpec::default());

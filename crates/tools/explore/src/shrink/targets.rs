@@ -2,11 +2,20 @@
 
 use rcsim_scenario::{Action, Target};
 
+use super::for_changes::zone_targets;
 use super::shrink_state::ShrinkState;
 
-/// Replaces a list of targets by a single one, or removes one of them.
-pub(super) fn targets(bench: &mut ShrinkState<'_>) {
+/// Replaces a list of targets by a single one, or removes one of them. With `keeps_cluster`, a zone and the sides of a partition
+/// stay whole, because a part of them would mean nothing after a change of the cluster.
+pub(super) fn targets(bench: &mut ShrinkState<'_>, keeps_cluster: bool) {
+    let zones = zone_targets(bench.scenario());
     for index in 0..bench.scenario().timeline.len() {
+        let action = &bench.scenario().timeline[index].action;
+        let is_whole = matches!(action, Action::Partition { .. })
+            || action.targets().into_iter().any(|target| zones.iter().any(|(_, nodes)| nodes == target));
+        if keeps_cluster && is_whole {
+            continue;
+        }
         while simpler(&bench.scenario().timeline[index].action)
             .into_iter()
             .any(|action| bench.try_out(|scenario| scenario.timeline[index].action = action))

@@ -31,7 +31,7 @@ fn shrink(scenario: Scenario, runs: u64, holds: &dyn Fn(&Scenario) -> bool) -> (
     let mut show = |candidate: &Scenario| Some(holds(candidate));
     let mut silent = |_: ScenarioSize, _: u64| ();
     let mut bench = ShrinkState::new(scenario, runs, &mut show, &mut silent);
-    reduce(&mut bench);
+    reduce(&mut bench, false);
     bench.finish()
 }
 

@@ -1,7 +1,7 @@
 //! Makes times earlier, shorter and rounder.
 
 use rcsim_protocol::SharedSort;
-use rcsim_scenario::{Action, Entry, Scenario, Span, When};
+use rcsim_scenario::{Action, Entry, Expectation, Scenario, Span, When};
 
 use super::shrink_state::ShrinkState;
 
@@ -17,13 +17,16 @@ const UNITS: [Span; 7] = [
 ];
 
 /// Adjusts the end, the start, and then every other time.
-pub(super) fn times(bench: &mut ShrinkState<'_>) {
+pub(super) fn times(bench: &mut ShrinkState<'_>, keeps_cluster: bool) {
     bench.try_out(|scenario| scenario.timeline.shared_sort_by_key(begin));
-    end(bench);
-    for first in [Span::from_secs(1), Span::from_secs(2), Span::from_secs(5)] {
-        if bench.try_out(|scenario| move_to(scenario, first)) {
-            break;
-        }
+    // In a shorter run the same outage costs a greater share of the requests, which no fix might make up for.
+    let is_total =
+        |it: &Expectation| matches!(it, Expectation::Availability { .. } | Expectation::Answered { .. });
+    let keeps_length = keeps_cluster && bench.scenario().expect.iter().any(is_total);
+    if !keeps_length {
+        end(bench);
+        let firsts = [1, 2, 5].map(Span::from_secs);
+        _ = firsts.into_iter().any(|first| bench.try_out(|scenario| move_to(scenario, first)));
     }
     for index in 0..bench.scenario().timeline.len() {
         let count = spans(&mut bench.scenario().timeline[index].clone()).len();
@@ -36,7 +39,9 @@ pub(super) fn times(bench: &mut ShrinkState<'_>) {
             }
         }
     }
-    end(bench);
+    if !keeps_length {
+        end(bench);
+    }
 }
 
 /// Ends the run soon after the last entry, or at least at a round time.

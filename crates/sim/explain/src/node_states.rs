@@ -380,6 +380,12 @@ impl RecordedRoles for NodeStates {
 }
 
 impl<'a> RecordedRun<'a> {
+    /// The place of a target that names one node.
+    pub(crate) fn place_named(self, target: &rcsim_scenario::Target) -> Option<Place> {
+        let rcsim_scenario::Target::Node(name) = target else { return None };
+        self.summary.names.places.iter().position(|place| place == name).map(|index| Place(index as u32))
+    }
+
     pub(crate) fn history(self) -> History<'a> {
         History { summary: self.summary, roles: Some(self.states) }
     }

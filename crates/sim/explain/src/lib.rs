@@ -15,12 +15,12 @@ mod inquiry;
 pub mod node_states;
 
 pub use explanation::{Explanation, ExplanationRequest};
-pub use inquiry::{Inquiry, ObservedRun, causes_of_failure};
+pub use inquiry::{Inquiry, ObservedRun, causes_of, causes_of_failure};
 pub use node_states::{NodeStates, RecordedRun};
 
 #[cfg(test)]
 #[expect(dead_code, reason = "the tests of the reports need more of the example than these do")]
-#[path = "../../../sim/report/src/example.rs"]
+#[path = "../../report/src/example.rs"]
 mod example;
 #[cfg(test)]
 #[path = "../../../../tests/golden/compare.rs"]

@@ -1,7 +1,7 @@
 //! Chooses the harms to explain, and has the runner search for their causes. All that names a cause goes through here.
 
-use rcsim_observe::impact::TestedHarm;
-use rcsim_observe::{Event, Finding, Place, Summary, Verdict};
+use rcsim_observe::impact::{HarmKind, TestedHarm};
+use rcsim_observe::{Event, Finding, Summary, Verdict};
 use rcsim_runner::{Excuse, FinishedRun, Harm, Keep, Options, SearchBudget, ServerError, Servers};
 use rcsim_scenario::{Expectation, NodeRole, Scenario, Target};
 
@@ -41,7 +41,12 @@ impl ObservedRun {
 
 /// The causes of a run's failure for its default report, each with the way in which it came about.
 pub fn causes_of_failure(run: FinishedRun<'_>, go_on: &dyn Fn() -> bool) -> Vec<TestedHarm> {
-    let mut harms = run.causes_of_failure(go_on);
+    causes_of(run, &rcsim_runner::harms_of_failure(run), go_on)
+}
+
+/// The same for some of its harms.
+pub fn causes_of(run: FinishedRun<'_>, harms: &[Harm], go_on: &dyn Fn() -> bool) -> Vec<TestedHarm> {
+    let mut harms = run.find_causes(harms, SearchBudget::DEFAULT, go_on);
     let most_events = if run.servers.is_empty() { MOST_EVENTS } else { MOST_EVENTS_OF_BINARIES };
     // Recording the states would slow down every run that passes. A user's program may have effects outside of the run.
     if !harms.is_empty()
@@ -50,7 +55,11 @@ pub fn causes_of_failure(run: FinishedRun<'_>, go_on: &dyn Fn() -> bool) -> Vec<
         && let Ok(observed) = ObservedRun::of(run.scenario, run.options, run.servers, go_on)
         && observed.summary.fingerprint == run.summary.fingerprint
     {
-        add_how(RecordedRun { summary: &observed.summary, states: &observed.states }, &mut harms);
+        add_how(
+            RecordedRun { summary: &observed.summary, states: &observed.states },
+            run.scenario,
+            &mut harms,
+        );
     }
     harms
 }
@@ -77,8 +86,10 @@ impl<'a> Inquiry<'a> {
     /// Explains the failure of the run with the harms of its default report; or else its main finding, or its worst harm.
     /// `None` if it has none of these.
     pub fn main(self) -> Option<Explanation<'a>> {
-        let Some(finding) = rcsim_runner::main_finding(self.run) else { return self.worst() };
         let mut incidents = Incident::all(self.run, self.recorded());
+        let Some(finding) = rcsim_runner::main_finding(self.run) else {
+            return self.of_doubts(&incidents).or_else(|| self.worst());
+        };
         match rcsim_runner::excuse(self.run.scenario, self.run.options, finding) {
             None if self.run.summary.verdict != Verdict::Nondeterministic => {
                 Some(self.tested(self.records_of(finding), &rcsim_runner::harms_of_failure(self.run)))
@@ -110,21 +121,35 @@ impl<'a> Inquiry<'a> {
         (!incidents.is_empty()).then(|| self.of_incident(incidents.remove(0), &incidents))
     }
 
+    /// The harms that keep a run without findings from passing, unless they are its worst incident, which tells more.
+    fn of_doubts(self, incidents: &[Incident]) -> Option<Explanation<'a>> {
+        let harms = rcsim_runner::harms_of_failure(self.run);
+        let HarmKind::Other(words) = harms.first()?.kind() else { return None };
+        if incidents.first().is_some_and(Incident::is_grave) {
+            return None;
+        }
+        let records = Explanation::new(self.recorded(), format!("what led to {words}"), Vec::new(), &[]);
+        Some(self.tested(records, &harms))
+    }
+
     fn of_incident(self, incident: Incident, others: &[Incident]) -> Explanation<'a> {
         self.tested(incident.explanation(self.recorded(), others), &incident.harms)
     }
 
     fn tested(self, records: Explanation<'a>, harms: &[Harm]) -> Explanation<'a> {
         let mut harms = self.run.find_causes(harms, self.budget, self.go_on);
-        add_how(self.recorded(), &mut harms);
+        add_how(self.recorded(), self.run.scenario, &mut harms);
         records.with_causes(harms)
     }
 
     /// What the records say about a finding. A missed expectation is told by the writes or the event that it is about.
     fn records_of(self, finding: &Finding) -> Explanation<'a> {
         let event = |name: &str, node: Option<&Target>| {
-            let request =
-                ExplanationRequest::Event { name, place: self.place(node), until_ns: finding.at_ns };
+            let request = ExplanationRequest::Event {
+                name,
+                place: node.and_then(|it| self.recorded().place_named(it)),
+                until_ns: finding.at_ns,
+            };
             Explanation::of(self.recorded(), request)
         };
         let request = match rcsim_runner::expectation_of_finding(self.run.scenario, finding) {
@@ -144,17 +169,11 @@ impl<'a> Inquiry<'a> {
 
     /// The record with which a node got the role that it has at a time; `None` if it has had that from the start.
     fn last_role_change(self, node: &Target, until_ns: u64) -> Option<usize> {
-        let place = self.place(Some(node))?;
+        let place = self.recorded().place_named(node)?;
         self.run.summary.records.iter().rposition(|record| {
             record.at_ns <= until_ns
                 && record.place == Some(place)
                 && matches!(record.event, Event::Promoted { .. } | Event::Reconfigured { .. })
         })
-    }
-
-    /// The place of a target that names one node.
-    fn place(self, target: Option<&Target>) -> Option<Place> {
-        let Some(Target::Node(name)) = target else { return None };
-        self.run.summary.names.places.iter().position(|place| place == name).map(|index| Place(index as u32))
     }
 }

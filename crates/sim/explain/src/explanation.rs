@@ -108,6 +108,8 @@ impl<'a> Explanation<'a> {
     pub(crate) fn with_causes(mut self, harms: Vec<TestedHarm>) -> Self {
         let run = self.run;
         let has_cause = harms.first().is_some_and(TestedHarm::has_cause);
+        // The rows of a search that has named something say how far it has come.
+        let is_settled = harms.first().is_some_and(|it| !it.factors.is_empty() || !it.how.is_empty());
         let is_class = |harm: &TestedHarm, clause: &str| matches!(harm.kind, HarmKind::LostWrites { class, .. } if clause.starts_with(class.sentence()));
         let is_told = |clause: &str| {
             harms.iter().any(|harm| harm.how.iter().any(|it| it == clause || is_class(harm, clause)))
@@ -121,7 +123,7 @@ impl<'a> Explanation<'a> {
             match remark.strip_prefix("cause: ").or_else(|| remark.strip_prefix("how: ")) {
                 Some(clause) if is_told(clause) => {}
                 Some(clause) => remarks.push(format!("how: {clause}")),
-                None if has_cause && self.unknown.as_ref() == Some(&remark) => {}
+                None if is_settled && self.unknown.as_ref() == Some(&remark) => {}
                 None => remarks.push(remark),
             }
         }
@@ -154,7 +156,7 @@ impl<'a> Explanation<'a> {
     }
 
     /// The answer about something that happened, with the steps that led to these records.
-    fn new(run: RecordedRun<'a>, title: String, remarks: Vec<String>, records: &[usize]) -> Self {
+    pub(crate) fn new(run: RecordedRun<'a>, title: String, remarks: Vec<String>, records: &[usize]) -> Self {
         Explanation {
             run,
             title,

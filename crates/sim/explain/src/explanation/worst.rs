@@ -127,9 +127,14 @@ impl Incident {
         matches!(self.severity, Severity::LastWrites | Severity::Loss)
     }
 
+    /// Whether it has cost requests, data or an operation.
+    pub(crate) fn is_grave(&self) -> bool {
+        self.severity >= Severity::Interruption
+    }
+
     /// Whether it is worse than a known weakness that does not fail the run. A weakness of liveness is a harm itself.
     pub(crate) fn outweighs(&self, weakness: &Finding) -> bool {
-        weakness.kind == FindingKind::Safety && self.severity >= Severity::Interruption
+        weakness.kind == FindingKind::Safety && self.is_grave()
     }
 
     /// What the records say about it, and a remark for each of the worst of the other incidents.

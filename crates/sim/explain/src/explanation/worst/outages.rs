@@ -42,7 +42,7 @@ fn outage(run: RecordedRun<'_>) -> Option<Incident> {
     let among = if all.len() > 1 { format!(" (the worst of {} outages)", all.len()) } else { String::new() };
     let effect = format!("{} down {period}{among}", subject(worst));
     let incident =
-        Incident::new(severity, worst.length_ns(), effect, Vec::from_iter(Harm::of_downtime(worst)));
+        Incident::new(severity, worst.length_ns(), effect, Vec::from_iter(Harm::of_downtime(worst, false)));
     Some(incident.with(row_lines(&run, "blocked")))
 }
 

@@ -1,11 +1,16 @@
 //! How a harm came about, from what the nodes recorded. Which entries it needs is for the experiments to say.
 
+mod expectations;
+mod refusals;
+
 use std::ops::RangeInclusive;
 
-use rcsim_observe::impact::{HarmKind, TestedHarm};
+use rcsim_observe::impact::{Downtime, HarmKind, SearchOutcome, ShardDowntime, TestedHarm};
 use rcsim_observe::{Event, Finding, LossCause, Place};
 use rcsim_protocol::SLOT_COUNT;
 use rcsim_report::{attributions, reason_text};
+use rcsim_runner::REPLY_ID;
+use rcsim_scenario::Scenario;
 
 use super::evidence;
 use super::obstacles::Obstacles;
@@ -18,7 +23,7 @@ const OBSTACLES_SHOWN: usize = 3;
 const ELECTION_NS: u64 = 1_500_000_000;
 
 /// Adds the way in which each of these harms came about.
-pub(crate) fn add_how(run: RecordedRun<'_>, harms: &mut [TestedHarm]) {
+pub(crate) fn add_how(run: RecordedRun<'_>, scenario: &Scenario, harms: &mut [TestedHarm]) {
     let is_shown = |(index, harm): &(usize, &mut TestedHarm)| *index == 0 || !harm.factors.is_empty();
     for (_, harm) in harms.iter_mut().enumerate().filter(is_shown) {
         let at_ns = harm.at_ns;
@@ -35,8 +40,18 @@ pub(crate) fn add_how(run: RecordedRun<'_>, harms: &mut [TestedHarm]) {
                 harm.how = of_outage(run, master, from_ns, at_ns)
             }
             HarmKind::Finding(id) => {
-                let finding = run.summary.findings.iter().find(|it| it.id == id && it.at_ns == at_ns);
-                harm.how = finding.map(|it| of_finding(run, it)).unwrap_or_default();
+                // The harm of a limit on the whole run is later than its finding.
+                let Some(finding) = run.summary.findings.iter().rfind(|it| it.id == id && it.at_ns <= at_ns)
+                else {
+                    continue;
+                };
+                harm.how = match rcsim_runner::expectation_of_finding(scenario, finding) {
+                    Some(expected) => expectations::clauses(run, expected, finding.at_ns),
+                    None if finding.id == REPLY_ID && harm.outcome == SearchOutcome::NeverMet => {
+                        Vec::from_iter(expectations::before_reply(run, finding))
+                    }
+                    None => of_finding(run, finding),
+                };
             }
             HarmKind::Outage { .. } | HarmKind::Event(_) | HarmKind::Other(_) => {}
         }
@@ -139,13 +154,15 @@ fn takeover(run: RecordedRun<'_>, winner: Place, period: RangeInclusive<u64>) ->
 }
 
 /// How far the failover of a master had come by `at_ns`, and what stood in its way.
-fn of_outage(run: RecordedRun<'_>, master: Place, from_ns: u64, at_ns: u64) -> Vec<String> {
+fn of_outage<'a>(run: RecordedRun<'a>, master: Place, from_ns: u64, at_ns: u64) -> Vec<String> {
     let name = run.names.place(master);
-    let mut shards =
-        run.impact.downtimes.iter().flat_map(|outage| outage.shards.iter().map(move |it| (outage, it)));
-    let Some((outage, shard)) = shards.find(|(_, it)| it.master == Some(master) && it.from_ns == from_ns)
-    else {
-        return Vec::new();
+    let is_meant = |it: &&ShardDowntime| it.master == Some(master) && it.from_ns == from_ns;
+    let find = |all: &'a [Downtime]| {
+        all.iter().find_map(|outage| Some((outage, outage.shards.iter().find(is_meant)?)))
+    };
+    let Some((outage, shard)) = find(&run.summary.impact.downtimes) else {
+        let of_writes = find(&run.summary.impact.write_downtimes);
+        return of_writes.map(|(outage, shard)| refusals::clauses(run, outage, shard)).unwrap_or_default();
     };
     let during = &run.records[run.count_until(from_ns)..run.count_until(shard.until_ns.unwrap_or(u64::MAX))];
     let is_master = |node| run.place_of(node) == Some(master);
