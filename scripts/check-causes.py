@@ -177,7 +177,7 @@ class Case:
                 ]
                 changes_node = any(key in entry for key in ("disk", "address", "version", "settings"))
                 step.unit = (own or earlier[-1:] or [entry["id"] if changes_node else None])[0]
-            elif not any(key in entry for key in ("check", "heal", "resume")):
+            elif not any(key in entry for key in ("check", "reply", "heal", "resume")):
                 step.unit = entry["id"]
 
     def named(self, executions: list[Json]) -> frozenset[str]:

@@ -10,6 +10,25 @@ fn scenario(fault: Value, client: Value) -> String {
         .to_string()
 }
 
+/// Requires that a run has the figures which a piece of advice gives for it.
+#[track_caller]
+pub(crate) fn assert_figures(claim: &Value, run: &Value) {
+    let answer = &run["answer"];
+    assert!(answer["advice"].is_null(), "-q tries no advice");
+    let keys: u64 =
+        answer["data_losses"].as_array().unwrap().iter().filter_map(|it| it["keys"].as_u64()).sum();
+    let count = |figure: &Value| json!(figure.as_u64().unwrap_or(0));
+    let figures = [
+        ("lost_data_keys", json!(keys)),
+        ("lost_writes", count(&answer["lost_writes"])),
+        ("not_served", count(&answer["requests"]["not_served"])),
+        ("no_writes_ms", answer["no_writes_ms"].clone()),
+    ];
+    for (name, figure) in figures {
+        assert_eq!(claim[name], figure, "{name} in {claim}");
+    }
+}
+
 /// The changes that are said to help, and the others. Repeats each as a user would.
 fn confirmed_advice(scenario: &str, options: &[&str]) -> [Vec<String>; 2] {
     let report =
@@ -19,32 +38,10 @@ fn confirmed_advice(scenario: &str, options: &[&str]) -> [Vec<String>; 2] {
         let set = Vec::from_iter(advice["set"].as_array().unwrap().iter().map(|it| it.as_str().unwrap()));
         changes[usize::from(advice["helps"] == false)].push(set.join(" "));
         let words = Vec::from_iter(set.iter().flat_map(|it| ["--set", it]));
-        for (key, words, replicas) in
-            [("with", &words[..], advice["wait_replicas"].as_u64()), ("without", &[], None)]
-        {
-            let mut writes = 0;
-            let mut keys = 0;
-            for seed in 1..=advice["seeds"].as_u64().unwrap() {
-                let run = report(&[&["-q", "--seed", &seed.to_string()], words].concat());
-                assert!(run["answer"]["advice"].is_null(), "-q tries no advice");
-                writes += run["losses"]
-                    .as_array()
-                    .unwrap()
-                    .iter()
-                    .filter(|it| it["replicas"].as_u64() >= replicas)
-                    .count() as u64;
-                keys += run["answer"]["data_losses"]
-                    .as_array()
-                    .unwrap()
-                    .iter()
-                    .filter_map(|it| it["keys"].as_u64())
-                    .sum::<u64>();
+        for (key, words) in [("with", &words[..]), ("without", &[])] {
+            if !advice[key].is_null() {
+                assert_figures(&advice[key], &report(&[&["-q"], words].concat()));
             }
-            let claim = &advice[key];
-            assert!(
-                claim.is_null() || [&claim["lost_writes"], &claim["lost_data_keys"]] == [writes, keys],
-                "{writes} {keys} {advice}"
-            );
         }
     }
     changes

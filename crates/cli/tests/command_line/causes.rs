@@ -8,7 +8,7 @@ use crate::binary::{object, rcsim_reading, run_text};
 use crate::one_screen::RANDOM_FAULTS;
 
 /// Twenty seconds of a cluster with a node timeout of 1 s and a client, in which no write may be lost.
-fn with_timeline(timeline: Value) -> Value {
+pub(crate) fn with_timeline(timeline: Value) -> Value {
     json!({
         "name": "x",
         "cluster": { "version": "redis-7.0", "settings": { "cluster-node-timeout": "1s", "save": "" } },
@@ -28,26 +28,26 @@ fn with_deadline(timeline: Value) -> Value {
     scenario
 }
 
-fn harms(scenario: &str, options: &[&str]) -> Vec<Value> {
+pub(crate) fn harms(scenario: &str, options: &[&str]) -> Vec<Value> {
     let report = object(&run_text(scenario, &[&["--format", "json"], options].concat()));
     report["answer"]["causes"].as_array().expect("a list").clone()
 }
 
 /// The ids in a list of executions, without the restarts.
-fn ids(executions: &Value) -> Vec<&str> {
+pub(crate) fn ids(executions: &Value) -> Vec<&str> {
     let all = executions.as_array().expect("a list").iter().filter_map(|it| it["id"].as_str());
     all.filter(|id| !id.ends_with("-restart")).collect()
 }
 
 /// Requires this cause for the first harm, and returns that harm.
 #[track_caller]
-fn assert_cause(scenario: &Value, entries: &[&str]) -> Value {
+pub(crate) fn assert_cause(scenario: &Value, entries: &[&str]) -> Value {
     let harm = harms(&scenario.to_string(), &[]).remove(0);
     assert_eq!((&harm["result"], ids(&harm["entries"])), (&json!("cause"), entries.to_vec()), "{harm:#}");
     harm
 }
 
-fn words(text: &str) -> String {
+pub(crate) fn words(text: &str) -> String {
     text.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
@@ -170,13 +170,14 @@ fn only_the_lasting_fault_is_the_cause_of_a_missed_check() {
 
 #[test]
 #[ignore = "slow"]
-fn of_two_sufficient_faults_one_is_named_and_the_other_is_announced() {
+fn of_two_sufficient_faults_one_is_the_cause_and_the_other_a_second_way() {
     let mut scenario = with_timeline(json!([
         { "at": "5s", "pause": "n1", "for": "4s" },
         { "at": "5s", "partition": [["n1"], ["*"]], "for": "4s" },
     ]));
     scenario["expect"] = json!([{ "never": "promoted" }]);
-    assert_eq!(assert_cause(&scenario, &["partition-1"])["second_way"], true);
+    assert_eq!(ids(&assert_cause(&scenario, &["partition-1"])["second_way_entries"]), ["pause-1"]);
+    assert!(run_text(&scenario.to_string(), &[]).row("second way").contains("n1 is paused"));
 }
 
 /// Three masters are paused in turn. They have no replicas, so each pause is an outage of its own length.
@@ -237,17 +238,6 @@ fn a_fault_that_can_replace_one_part_of_a_cause_is_announced() {
 
 #[test]
 #[ignore = "slow"]
-fn advice_says_that_it_is_only_against_the_loss_if_the_run_has_another_harm() {
-    let mut scenario = with_timeline(json!([{ "at": "5s", "crash": "n1", "for": "100ms" }]));
-    let advice = |scenario: &Value| words(&run_text(&scenario.to_string(), &[]).row("what helps"));
-    assert!(advice(&scenario).starts_with("--set appendonly=yes"));
-
-    scenario["expect"] = json!([{ "lost-acknowledged-writes": 0 }, { "longest-outage": "1s" }]);
-    assert!(advice(&scenario).starts_with("against the loss alone, --set appendonly=yes"));
-}
-
-#[test]
-#[ignore = "slow"]
 fn explain_agrees_with_the_report_and_names_no_cause_when_its_budget_ends() {
     let explain = |options: &[&str]| {
         rcsim_reading(RANDOM_FAULTS, &[&["explain", "-", "--seed", "7"], options].concat())
@@ -275,7 +265,7 @@ fn harmless_fault(id: &str, dice: &mut ChaCha8Rng) -> Value {
 }
 
 /// Of each of some kinds of failure, `count` scenarios that fail. Three harmless faults come before the entry `main`.
-fn generated_failures(count: usize) -> Vec<Value> {
+pub(crate) fn generated_failures(count: usize) -> Vec<Value> {
     let no_loss = json!([{ "lost-acknowledged-writes": 0 }]);
     let kinds = [
         // The restart races with the failover, so many seeds lose nothing.
@@ -311,7 +301,7 @@ fn generated_failures(count: usize) -> Vec<Value> {
     failures
 }
 
-fn fails(scenario: &Value) -> bool {
+pub(crate) fn fails(scenario: &Value) -> bool {
     let ended = run_text(&scenario.to_string(), &["-q"]);
     assert_ne!(ended.code, 2, "{}", ended.stderr);
     matches!(ended.code, 1 | 3)
@@ -372,7 +362,7 @@ fn a_shrunk_scenario_needs_each_fault_of_the_cause() {
 #[ignore = "slow"]
 fn shrinking_keeps_the_replica_that_copies_its_empty_master_unless_any_cause_will_do() {
     let kept = rcsim_reading(RANDOM_FAULTS, &["shrink", "-", "--seed", "7"]);
-    assert!(kept.stderr.contains("after:  2 timeline entries, 1 client, 2 nodes"), "{}", kept.stderr);
+    assert!(kept.stderr.contains("after:  2 timeline entries, 1 client, 6 nodes"), "{}", kept.stderr);
     let any = rcsim_reading(RANDOM_FAULTS, &["shrink", "-", "--seed", "7", "--any-mechanism"]);
     assert!(any.stderr.contains("1 client, 1 node,"), "{}", any.stderr);
 }

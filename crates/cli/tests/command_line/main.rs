@@ -71,6 +71,7 @@ mod encodings;
 mod exploring;
 mod false_alarms;
 mod files;
+mod fixes;
 #[path = "../../../../tests/golden/compare.rs"]
 mod golden_file;
 mod grading;
@@ -116,6 +117,7 @@ mod redis_conf;
 #[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
 mod replays;
 #[cfg(target_os = "linux")]
+mod results;
 mod runaways;
 mod running;
 #[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]

@@ -21,7 +21,7 @@ const WEAKNESS: &str = r#"{
 #[test]
 #[ignore = "slow"]
 fn a_finding_is_held_on_to_while_everything_else_goes() {
-    let ended = rcsim_reading(WEAKNESS, &["shrink", "-"]);
+    let ended = rcsim_reading(WEAKNESS, &["shrink", "-", "--any-mechanism"]);
     assert_eq!(ended.code, 0, "{}", ended.stderr);
     assert!(ended.stderr.contains("keeping the finding L3 as FD-02"), "{}", ended.stderr);
     assert!(
@@ -33,7 +33,7 @@ fn a_finding_is_held_on_to_while_everything_else_goes() {
     let sizes: Vec<&str> =
         ended.stderr.lines().filter_map(|line| line.split(" scenario has ").nth(1)).collect();
     assert!(sizes.len() > 1 && sizes.windows(2).all(|pair| pair[0] != pair[1]), "{}", ended.stderr);
-    let small = rcsim_reading(&ended.stdout, &["shrink", "-"]);
+    let small = rcsim_reading(&ended.stdout, &["shrink", "-", "--any-mechanism"]);
     assert_eq!(small.stdout, ended.stdout, "it is as small as it gets");
 }
 

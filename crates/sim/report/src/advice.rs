@@ -75,12 +75,14 @@ fn gain(change: &TriedChange, with: TrialCost, run: &Summary) -> String {
     let verdict = match change.verdict {
         _ if run.verdict == Verdict::Passed => "then has",
         Some(Verdict::Passed) => "then passes, with",
-        Some(Verdict::Vacuous | Verdict::Unknown) => "is then inconclusive, with",
+        Some(Verdict::Vacuous | Verdict::Unknown) => {
+            "does not pass yet (it is inconclusive; run it to see why), but has"
+        }
         _ => "still fails, but has",
     };
     let others = match change.confirmation() {
         Some(further) => format!("it also helps in {}", counted(further.seeds as usize, "other seed")),
-        None => "no other seed confirms that, so it may be luck".to_owned(),
+        None => "other seeds neither confirm nor refute that".to_owned(),
     };
     format!("this run {verdict} {}; {others}", figures(change, with, run))
 }

@@ -49,7 +49,9 @@ pub(crate) fn started(ledger: Option<&FaultLedger>, number: u32, names: &Names) 
 
 /// The faults that are made for requests, if their targets are not the subject of the sentence.
 fn of_request_fault(ledger: &FaultLedger, kind: ActionKind, execution: &FaultExecution) -> Option<String> {
-    if let Some(obstacle) = &execution.obstacle {
+    // A failover that times out has begun like any other, and the nodes record when they give it up.
+    let has_begun = kind == ActionKind::Failover && !execution.targets.is_empty();
+    if let Some(obstacle) = execution.obstacle.as_ref().filter(|_| !has_begun) {
         return Some(format!("{} is tried, and given up because {obstacle}", ledger.word()));
     }
     let says = ledger.says.as_deref().unwrap_or_default();

@@ -296,7 +296,7 @@ pub(crate) struct ShrinkArguments {
     /// [default: the most serious failure]
     #[arg(long, value_name = "ID", value_parser = finding)]
     pub(crate) finding: Option<String>,
-    /// Also accept a scenario in which the failure has another cause; that one may be smaller
+    /// Also remove nodes, settings and clients, and accept another cause of the failure
     #[arg(long, conflicts_with = "baseline")]
     pub(crate) any_mechanism: bool,
     /// Stop shrinking after this many runs

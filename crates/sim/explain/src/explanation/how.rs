@@ -160,8 +160,13 @@ fn of_outage<'a>(run: RecordedRun<'a>, master: Place, from_ns: u64, at_ns: u64) 
     let find = |all: &'a [Downtime]| {
         all.iter().find_map(|outage| Some((outage, outage.shards.iter().find(is_meant)?)))
     };
-    let Some((outage, shard)) = find(&run.summary.impact.downtimes) else {
-        let of_writes = find(&run.summary.impact.write_downtimes);
+    let of_writes = find(&run.summary.impact.write_downtimes);
+    // A quick failover does not explain why the new master then refuses writes for long.
+    let is_most_of_it = |(_, shard): &(&Downtime, &ShardDowntime)| {
+        of_writes.is_none()
+            || shard.until_ns.is_none_or(|until_ns| at_ns.saturating_sub(until_ns) <= until_ns - from_ns)
+    };
+    let Some((outage, shard)) = find(&run.summary.impact.downtimes).filter(is_most_of_it) else {
         return of_writes.map(|(outage, shard)| refusals::clauses(run, outage, shard)).unwrap_or_default();
     };
     let during = &run.records[run.count_until(from_ns)..run.count_until(shard.until_ns.unwrap_or(u64::MAX))];

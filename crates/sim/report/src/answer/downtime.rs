@@ -210,7 +210,10 @@ fn cause(shards: &[&ShardDowntime], end_ns: u64, run: &Summary) -> String {
     if !of_all.is_empty() && shards.iter().all(|it| it.last_cause() == (it.master, it.cause)) {
         of_all += &format!(", then {what} again");
     }
-    format!("{} ({slots}) {what}{of_all}{end}{of_others}", named(&masters, &run.names))
+    let first_end_ns = shards.iter().filter_map(|it| it.until_ns).min().unwrap_or(end_ns);
+    let in_turn =
+        if shards.iter().any(|it| it.from_ns > first_end_ns) { ", but not all at once" } else { "" };
+    format!("{} ({slots}) {what}{of_all}{end}{in_turn}{of_others}", named(&masters, &run.names))
 }
 
 /// What else kept these shards down, in order of time, each cause with its masters.

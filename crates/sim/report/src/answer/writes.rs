@@ -37,14 +37,19 @@ pub(super) fn row(run: &Summary) -> Option<AnswerRow> {
     let so_far = if impact.is_still_without_writes() { " so far" } else { "" };
     let included = if down_ns > 0 { ", including the time down" } else { "" };
     let lines = causes.into_iter().map(|(ns, cause, phases)| {
-        let masters = distinct(&mut phases.iter().map(|phase| phase.master));
+        let own_ns = |master: Option<Place>| {
+            covered_ns(&Vec::from_iter(phases.iter().filter(|it| it.master == master).cloned()))
+        };
+        // A master that has refused writes for a moment would distract from the one that did for long.
+        let all = distinct(&mut phases.iter().map(|phase| phase.master));
+        let longest_ns = all.iter().map(|it| own_ns(Some(*it))).max().unwrap_or(0);
+        let masters = Vec::from_iter(all.into_iter().filter(|it| own_ns(Some(*it)) >= longest_ns / 20));
+        let phases =
+            Vec::from_iter(phases.iter().filter(|it| it.master.is_none_or(|it| masters.contains(&it))));
         let slots = slots_or_all(&slots_of(&mut phases.iter().map(|phase| phase.slots)));
         let who = named(&masters, &run.names);
         let did = past_tense(*cause, masters.len());
-        let own_ns = |master: &Place| {
-            covered_ns(&Vec::from_iter(phases.iter().filter(|it| it.master == Some(*master)).cloned()))
-        };
-        let in_turn = if masters.iter().any(|it| 2 * own_ns(it) < ns) {
+        let in_turn = if masters.iter().any(|it| 2 * own_ns(Some(*it)) < ns) {
             ", some for only a part of that time"
         } else {
             ""

@@ -75,9 +75,11 @@ pub(super) fn in_words(harm: &RunHarm, run: &Summary) -> (String, String) {
         RunHarm::FailingClient => {
             let names =
                 run.impact.failing_clients.iter().map(|it| run.names.clients[it.client as usize].clone());
-            let clause =
-                format!("requests of {} still fail at the end", enumerated(&Vec::from_iter(names), "and"));
-            (clause, "see the client's error in the row `at the end`, and check its options")
+            let clients = enumerated(&Vec::from_iter(names), "and");
+            let error =
+                run.impact.failing_clients.first().map(|it| format!(" ({})", it.why)).unwrap_or_default();
+            let clause = format!("requests of {clients} still fail at the end{error}");
+            (clause, "check the client's options, and whether it reconnects and refreshes its slot map")
         }
         RunHarm::StoppedNode(places) => (
             nodes(places, "has stopped by itself, and is down", "have stopped by themselves, and are down"),

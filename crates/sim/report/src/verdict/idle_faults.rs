@@ -20,6 +20,8 @@ const LINES_SHOWN: usize = 5;
 const COMMANDS_SHOWN: usize = 12;
 
 const NO_EFFECT: &str = "had no effect";
+/// An entry that was given up may have disturbed the cluster meanwhile.
+const GIVEN_UP: &str = "did not succeed";
 const UNFINISHED: &str = "did not finish";
 
 /// A timeline entry without effect.
@@ -55,7 +57,9 @@ pub(super) fn of(run: &Summary) -> Vec<IdleFault> {
                 let is_shown = idle.len() < LINES_SHOWN;
                 let (cause, remedy) =
                     if is_shown { diagnose(run, number, fault) } else { Default::default() };
-                idle.push(IdleFault { id: fault.id.clone(), outcome: NO_EFFECT, cause, remedy, needs_time: false });
+                let is_given_up = fault.executions.iter().any(|it| it.obstacle.is_some());
+                let outcome = if is_given_up && fault.kind == Some(ActionKind::Failover) { GIVEN_UP } else { NO_EFFECT };
+                idle.push(IdleFault { id: fault.id.clone(), outcome, cause, remedy, needs_time: false });
             }
         }
     }
@@ -139,7 +143,8 @@ pub(super) fn clause(idle: &[IdleFault]) -> Option<String> {
 
 /// The next step that follows their [`lines`].
 pub(super) fn next_step(idle: &[IdleFault], verdict: Verdict) -> Option<String> {
-    (verdict != Verdict::Unknown && idle.iter().any(|fault| fault.outcome == NO_EFFECT))
+    // That would not save a run which has failed for another reason.
+    (verdict == Verdict::Vacuous && idle.iter().any(|fault| [NO_EFFECT, GIVEN_UP].contains(&fault.outcome)))
         .then(|| "if it is fine for a fault to have no effect, give it `\"must-fire\": false`".to_owned())
 }
 

@@ -1,16 +1,23 @@
 //! How an expectation came to be missed, if it is not about one loss or one outage.
 
+use std::cmp::Reverse;
+
 use rcsim_observe::impact::{DownCause, ShardDowntime};
 use rcsim_observe::{Event, EventKind, Finding, Place};
-use rcsim_protocol::phrases::counted_with_commas;
+use rcsim_protocol::SharedSort;
+use rcsim_protocol::phrases::{counted_with_commas, enumerated};
 use rcsim_report::attributions;
 use rcsim_report::sentence::{Interest, sentence};
+use rcsim_report::time::rounded;
 use rcsim_scenario::{Expectation, NodeRole, Target};
 
 use super::{OBSTACLES_SHOWN, of_outage};
 use crate::explanation::clause;
 use crate::explanation::obstacles::Obstacles;
 use crate::node_states::RecordedRun;
+
+/// The most outages that are named as parts of a total.
+const OUTAGES_SHOWN: usize = 4;
 
 /// The recorded facts that bear on an expectation which was missed at this time.
 pub(super) fn clauses(run: RecordedRun<'_>, expected: &Expectation, at_ns: u64) -> Vec<String> {
@@ -20,9 +27,8 @@ pub(super) fn clauses(run: RecordedRun<'_>, expected: &Expectation, at_ns: u64) 
         Expectation::Availability { client, .. } | Expectation::Answered { client, .. } => {
             of_requests(run, client.as_deref())
         }
-        Expectation::TimeDown { limits, .. } | Expectation::LongestOutage { limits, .. }
-            if limits.0.at_least.is_none() =>
-        {
+        Expectation::TimeDown { limits, .. } if limits.0.at_least.is_none() => return of_all_outages(run),
+        Expectation::LongestOutage { limits, .. } if limits.0.at_least.is_none() => {
             return of_longest_outage(run);
         }
         _ => match expected.events() {
@@ -74,7 +80,7 @@ fn weakness_at(run: RecordedRun<'_>, place: Place) -> Option<String> {
     Some(format!("the known weakness W-{} has hit {}: {event}", finding.known_as?, run.names.place(place)))
 }
 
-/// The most frequent failure of the requests, and the longest outage.
+/// The most frequent failure of the requests, and the outages.
 fn of_requests(run: RecordedRun<'_>, client: Option<&str>) -> Vec<String> {
     let own = || {
         let failures = run.summary.client_failures.iter();
@@ -86,7 +92,30 @@ fn of_requests(run: RecordedRun<'_>, client: Option<&str>) -> Vec<String> {
     let Some(worst) = own().max_by_key(|it| it.count) else { return Vec::new() };
     let requests = counted_with_commas(count(worst.client, &worst.why), "request");
     let failures = format!("{requests} of {} ended with \"{}\"", run.names.client(worst.client), worst.why);
-    [vec![failures], of_longest_outage(run)].concat()
+    [vec![failures], of_all_outages(run)].concat()
+}
+
+/// The outages that make up most of a total, in order of time, or the details of one that has no equal.
+fn of_all_outages(run: RecordedRun<'_>) -> Vec<String> {
+    let outages = run.summary.impact.write_downtimes.iter();
+    let mut parts = Vec::from_iter(outages.flat_map(|outage| {
+        let own = outage.shards.iter().filter(|it| it.cause != DownCause::ClusterDown);
+        own.filter_map(|it| Some((it.until_ns.unwrap_or(outage.until_ns) - it.from_ns, it.master?, it)))
+    }));
+    parts.shared_sort_by_key(|(length_ns, ..)| Reverse(*length_ns));
+    let longest_ns = parts.first().map_or(0, |(length_ns, ..)| *length_ns);
+    parts.retain(|(length_ns, ..)| *length_ns >= longest_ns / 4);
+    if parts.len() < 2 {
+        return of_longest_outage(run);
+    }
+
+    let others = parts.split_off(parts.len().min(OUTAGES_SHOWN)).len();
+    parts.shared_sort_by_key(|(.., shard)| shard.from_ns);
+    let words = parts.into_iter().map(|(length_ns, master, shard)| {
+        format!("{} of {} from {}", rounded(length_ns), run.names.place(master), run.time(shard.from_ns))
+    });
+    let words = Vec::from_iter(words.chain((others > 0).then(|| format!("{others} more"))));
+    vec![format!("several outages add up: {}", enumerated(&words, "and"))]
 }
 
 fn of_longest_outage(run: RecordedRun<'_>) -> Vec<String> {
