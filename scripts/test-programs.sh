@@ -72,6 +72,16 @@ search() {
   fi
 }
 
+# The guide's controller heals the cluster, and its twin fails by its FORGET.
+controller() {
+  PATH=$PWD/python/bin:$PATH "$RCSIM" "$1" pods.json --allow-exec "${@:2}" >report 2>&1
+}
+controller explore --seeds 8 || { cat report && exit 1; }
+if COLUMNS=1000 controller run --seed SEED --set timeline.operator.exec.+=hasty ||
+  ! grep --quiet '^  cause .*operator sends CLUSTER FORGET' report; then
+  cat report && exit 1
+fi
+
 search 1 "credited twice" -- python wallet.py
 search 0 "no bug and nothing to review; it gave up" -- python safe_wallet.py
 search 1 "what follows the test with the fault" -- pytest test_counters.py

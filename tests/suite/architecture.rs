@@ -83,7 +83,7 @@ const HOUSE: &[Arrows] = &[
             "shell", "engine", "protocol", "observe", "devices", "node", "process-api", "inspect", "client",
             "scenario",
         ],
-        &["litemap", "petgraph", "sha1_smol"],
+        &["litemap", "petgraph", "serde_json", "sha1_smol"],
     ),
     arrows("check", &["protocol", "observe"], &["fixedbitset", "indexmap", "litemap", "petgraph"]),
     arrows("report", &["protocol", "observe"], &["litemap", "memchr", "serde_json", "textwrap"]),

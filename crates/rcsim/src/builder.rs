@@ -2,9 +2,12 @@
 
 use rcsim_protocol::settings::{Reason, Releases, SettingError};
 use rcsim_protocol::{ElectionHooks, Rule, Settings, Version};
-use rcsim_scenario::{ClientSpec, Diagnostics, Distribution, NodeOverride, Scenario, Size, Wire, Zones};
+use rcsim_scenario::{
+    ClientSpec, Diagnostics, Distribution, NodeOverride, Scenario, Script, Size, Span, Wire, Zones,
+};
 
-use crate::{Error, Simulation, layout};
+use crate::controller::own_controller;
+use crate::{Error, Platform, Simulation, layout};
 
 /// Builds a [`Simulation`]. The defaults are three masters with a replica each, Redis' default settings and seed 1.
 #[derive(Clone, Debug)]
@@ -12,11 +15,12 @@ pub struct Builder {
     scenario: Scenario,
     seed: u64,
     redis_conf: Option<String>,
+    pub(crate) until: Option<Span>,
 }
 
 impl Builder {
     pub(crate) fn new() -> Builder {
-        Builder { scenario: Scenario::named("simulation"), seed: 1, redis_conf: None }
+        Builder { scenario: Scenario::named("simulation"), seed: 1, redis_conf: None, until: None }
     }
 
     /// The number of masters: `n1`, `n2` … The slots are split evenly among them.
@@ -41,6 +45,50 @@ impl Builder {
     /// Spreads the masters, and the nodes of each shard, over this many zones: `a`, `b` …
     pub fn zones(mut self, zones: u8) -> Builder {
         self.scenario.cluster.zones = Some(Zones::Count(zones));
+        self
+    }
+
+    /// The name of the zone of each node, in the order `n1`, `n2` …
+    pub fn named_zones(mut self, zones: &[&str]) -> Builder {
+        self.scenario.cluster.zones =
+            Some(Zones::Named(zones.iter().map(|zone| (*zone).to_owned()).collect()));
+        self
+    }
+
+    /// The time that one fsync takes on each disk.
+    pub fn fsync(mut self, time: Distribution) -> Builder {
+        self.scenario.disk.fsync = time;
+        self
+    }
+
+    /// Lets the clients of a property's cases run at least until this time. By default they stop soon after the last fault.
+    pub fn until(mut self, until: impl Into<Span>) -> Builder {
+        self.until = Some(until.into());
+        self
+    }
+
+    /// Runs this function from time 0 on a host named `controller`, as the program that looks after the cluster. It is called
+    /// again when a fault has killed it.
+    ///
+    /// Cases run in parallel, and experiments replay the function. So it must keep its state in its own variables, and wait only
+    /// through its [`Platform`].
+    pub fn controller<F: Future<Output = ()> + Send + 'static>(
+        mut self,
+        function: impl Fn(Platform) -> F + Send + Sync + 'static,
+    ) -> Builder {
+        self.scenario.set_controller(own_controller(function));
+        layout::name_test(&mut self.scenario);
+        self
+    }
+
+    /// A shell script that runs before each start of a node, like the key `before-start` of a scenario.
+    ///
+    /// # Panics
+    /// If the script is invalid, or calls a program that is not simulated.
+    pub fn before_start(mut self, script: &str) -> Builder {
+        let script =
+            Script::new(script).unwrap_or_else(|wrong| panic!("the script is invalid: {}", wrong.message));
+        self.scenario.cluster.before_start = Some(script);
         self
     }
 
@@ -156,6 +204,7 @@ impl Builder {
 
     /// Checks the cluster, and returns it as a scenario with its seed.
     pub(crate) fn into_checked_scenario(mut self) -> Result<(Scenario, u64), Error> {
+        self.scenario.until = self.until.unwrap_or(self.scenario.until);
         let cluster = &self.scenario.cluster;
         let masters = cluster.masters;
         let replicas = cluster.replicas;

@@ -7,10 +7,11 @@ use std::path::PathBuf;
 
 use rcsim_observe::binaries::BinaryReport;
 use rcsim_observe::{Finding, FindingKind, Summary};
+use rcsim_report::brief::{Brief, SCREEN_WIDTH};
 use rcsim_report::failed_application::ASSERTION_ID;
 use rcsim_report::requests::RunRequests;
 use rcsim_report::{Interest, Plain, RunInfo, human, shell};
-use rcsim_runner::{FinishedRun, Options, Servers};
+use rcsim_runner::{FinishedRun, KnownWeaknesses, Options, Servers};
 use rcsim_scenario::{Scenario, Span, When};
 
 use crate::{Simulation, foreign_cases, rerun};
@@ -54,40 +55,65 @@ pub(crate) struct UsedServers {
     pub(crate) options: Vec<String>,
 }
 
+/// What the report of a failure needs to know about its test.
+pub(crate) struct FailedTest<'a> {
+    pub(crate) servers: UsedServers,
+    pub(crate) known_weaknesses: KnownWeaknesses,
+    pub(crate) finds_cause: bool,
+    /// The command that runs the test again. It may have to save a file.
+    pub(crate) test_command: &'a dyn Fn() -> String,
+}
+
 impl Failure {
-    /// The failure of a run, whose scenario is written to a file named after the test.
+    /// The failure of a run in `proptest!`, or in a test without generated cases.
     pub(crate) fn new(
         assertion: Option<String>,
-        mut summary: Summary,
+        summary: Summary,
         scenario: &Scenario,
         servers: UsedServers,
     ) -> Failure {
-        // Only the smallest case of a property is worth the experiments, and they cannot repeat a test's own assertion.
-        if assertion.is_none()
-            && servers.options.is_empty()
-            && (!rerun::has_attempt() || rerun::lacks_report())
-        {
-            let options = &Options::seeded(summary.seed);
+        // Only the smallest case is worth the experiments.
+        let finds_cause = !rerun::has_attempt() || rerun::lacks_report();
+        rerun::note_report();
+        let test_command = &|| rerun::test_command().unwrap_or_else(|why| why);
+        let test =
+            FailedTest { servers, known_weaknesses: KnownWeaknesses::default(), finds_cause, test_command };
+        Failure::of_test(assertion, summary, scenario, test)
+    }
+
+    /// The failure of a run, whose scenario is written to a file named after the test.
+    pub(crate) fn of_test(
+        assertion: Option<String>,
+        mut summary: Summary,
+        scenario: &Scenario,
+        test: FailedTest<'_>,
+    ) -> Failure {
+        let FailedTest { servers, known_weaknesses, finds_cause, test_command } = test;
+        // Experiments cannot repeat a test's own assertion.
+        if finds_cause && assertion.is_none() && servers.options.is_empty() {
+            let options = &Options { known_weaknesses, ..Options::seeded(summary.seed) };
             let run = FinishedRun { scenario, options, servers: &Servers::default(), summary: &summary };
             summary.impact.causes = rcsim_explain::causes_of_failure(run, &|| true);
         }
-        rerun::note_report();
         let file = rerun::save_faults(scenario);
         let own_file = Box::new(rerun::save_own_faults(scenario));
         let command = match (&assertion, &*own_file) {
             // `rcsim run` would pass, because it has neither the test's code nor its assertion.
             (Some(text), _) => {
                 add_assertion(&mut summary, text);
-                rerun::test_command().unwrap_or_else(|why| why)
+                test_command()
             }
             (None, Ok(path)) if scenario.hooks_of_test.is_none() => {
                 let path = path.display().to_string();
                 let seed = summary.seed.to_string();
                 let mut words = vec!["rcsim", "run", &path, "--seed", &seed];
                 words.extend(servers.options.iter().map(String::as_str));
+                if known_weaknesses == KnownWeaknesses::Fail {
+                    words.extend(["--known-weaknesses", "fail"]);
+                }
                 shell::command(&words)
             }
-            (None, _) => rerun::test_command().unwrap_or_else(|why| why),
+            (None, _) => test_command(),
         };
         Failure { file, own_file, summary: Box::new(summary), assertion, command, servers: Box::new(servers) }
     }
@@ -136,6 +162,11 @@ impl fmt::Display for Failure {
         formatter.write_str(&match self.assertion {
             _ if is_verbose => human::without_next_steps(summary, &about, Some(Interest::Detail)),
             Some(_) => human::without_next_steps(summary, &about, Some(Interest::Story)),
+            // The whole story would be mostly about the controller's other repairs.
+            None if summary.has_interventions() => {
+                Brief { run: summary, about: &about, heading: "a case has failed", is_of_test: true }
+                    .text(SCREEN_WIDTH, &Plain)
+            }
             None => human(summary, &about, Some(Interest::Story), &Plain),
         })?;
         // Proptest appends a full stop to the text. The last line protects the command from it.
@@ -174,8 +205,22 @@ impl Simulation {
     ///
     /// A panic, such as that of `assert!`, needs no call: the simulation prints the same report.
     pub fn failure(&self, assertion: impl fmt::Display) -> Failure {
-        let servers = UsedServers { report: self.run.binary_report(), options: self.server_options.clone() };
-        Failure::new(Some(assertion.to_string()), self.summary(), &self.scenario(), servers)
+        Failure::new(Some(assertion.to_string()), self.summary(), &self.scenario(), self.used_servers())
+    }
+
+    /// The same for a case of a loop, which knows the command that repeats it.
+    pub(crate) fn failure_in_loop(&self, assertion: String, command: &str) -> Failure {
+        let test = FailedTest {
+            servers: self.used_servers(),
+            known_weaknesses: KnownWeaknesses::default(),
+            finds_cause: false,
+            test_command: &|| command.to_owned(),
+        };
+        Failure::of_test(Some(assertion), self.summary(), &self.scenario(), test)
+    }
+
+    fn used_servers(&self) -> UsedServers {
+        UsedServers { report: self.run.binary_report(), options: self.server_options.clone() }
     }
 
     /// The scenario with all actions of the test so far in its timeline.
@@ -183,6 +228,10 @@ impl Simulation {
         let mut scenario = self.run.world().scenario().clone();
         // The test has other expectations, and it has not come to the end.
         scenario.expect.clear();
+        // The script before a start runs by itself.
+        scenario.timeline.retain(|entry| {
+            entry.program().is_none_or(|it| !self.names.iter().any(|node| node == it.terminal))
+        });
         // A file would take the title of a program for the arguments of redis-cli.
         for program in &self.own_programs {
             scenario.timeline.retain(|entry| entry.id != program.entry);

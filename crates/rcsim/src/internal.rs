@@ -11,11 +11,25 @@ pub use rcsim_world::{
 };
 use rcsim_world::{ApplicationsHandle, ExternalClient, World};
 
-use crate::Simulation;
 #[cfg(feature = "proptest")]
 pub use crate::rerun::save_case;
 #[cfg(feature = "proptest")]
-pub use crate::strategies::{case_tree::has_saved_case, recovery::settle_end_of_faults};
+pub use crate::strategies::{
+    case_loop::{CaseJudge, CaseLoop, Counterexample},
+    case_tree::has_saved_case,
+    recovery::settle_end_of_faults,
+};
+use crate::{Builder, Failure, Simulation};
+
+/// The time that the test has given with [`Builder::until`].
+pub fn given_until(builder: &Builder) -> Option<rcsim_scenario::Span> {
+    builder.until
+}
+
+/// Like [`Simulation::failure`], with the command that repeats the case.
+pub fn failure_in_loop(simulation: &Simulation, assertion: String, command: &str) -> Failure {
+    simulation.failure_in_loop(assertion, command)
+}
 
 /// A host cannot have this name.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

@@ -1,6 +1,8 @@
 //! Checks and changes a scenario that Rust code has built, by reading it as a file would be read.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
 
 use rcsim_protocol::ElectionHooks;
 use rcsim_scenario::{Colour, Diagnostics, Scenario, ScenarioFiles, Vocabulary, setting_value};
@@ -28,6 +30,11 @@ pub(crate) fn set_setting(scenario: &mut Scenario, name: &str, value: &str) {
 /// Gives a scenario the hooks of the thread's test.
 pub(crate) fn set_hooks(scenario: &mut Scenario, hooks: &ElectionHooks) {
     scenario.election_hooks = Some(hooks.clone());
+    name_test(scenario);
+}
+
+/// Notes that only the thread's test can run this scenario, because it has code of that test.
+pub(crate) fn name_test(scenario: &mut Scenario) {
     scenario.hooks_of_test = Some(std::thread::current().name().unwrap_or("main").to_owned());
 }
 
@@ -36,7 +43,7 @@ pub(crate) fn set_hooks(scenario: &mut Scenario, hooks: &ElectionHooks) {
 pub(crate) fn with_entry(scenario: &Scenario, entry: &str) -> Result<Scenario, Diagnostics> {
     let overrides = [("timeline.+", entry)];
     let read = rcsim_scenario::parse_with(&scenario.to_json(), "the scenario", &vocabulary(), &overrides)?;
-    Ok(Scenario { election_hooks: scenario.election_hooks.clone(), ..read })
+    Ok(read.with_code_of(scenario))
 }
 
 /// The settings of a cluster, together with those of this redis.conf that it does not set itself.
@@ -54,9 +61,14 @@ pub(crate) fn settings_with_conf(
         Some(&OneFile(conf)),
     );
     let Some(read) = read else { return Err(diagnostics) };
-    if !diagnostics.is_empty() {
-        // They name the lines that are not simulated.
-        eprintln!("{}", diagnostics.render(Colour::Plain).trim_end());
+    // They name the lines that are not simulated. Many tests may read the same file.
+    static SHOWN: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
+    for warning in diagnostics.iter() {
+        let help = warning.help.as_ref().map(|help| format!("; {help}")).unwrap_or_default();
+        let line = format!("warning: {REDIS_CONF}: {}{help}", warning.message);
+        if SHOWN.lock().unwrap_or_else(PoisonError::into_inner).insert(line.clone()) {
+            eprintln!("{line}");
+        }
     }
     Ok(read.cluster.settings)
 }

@@ -65,6 +65,7 @@ mod builder;
 mod cluster_view;
 mod confirmed_writes;
 mod connection_commands;
+mod controller;
 mod error;
 mod external_clients;
 mod failure;
@@ -87,6 +88,7 @@ mod unseen_findings;
 pub use builder::Builder;
 pub use cluster_view::{ClusterNode, ClusterView};
 pub use confirmed_writes::{DurabilityError, keeps_confirmed_writes};
+pub use controller::{Platform, Pod};
 pub use error::{Error, ForkError};
 pub use external_clients::Received;
 pub use failure::Failure;
@@ -130,7 +132,8 @@ pub mod prelude {
     #[cfg(feature = "proptest")]
     pub use crate::strategies::{Covered, FinishedRun, Property, PropertyError};
     pub use crate::{
-        Builder, ClusterNode, ClusterView, ExternalClient, Failure, Options, Received, Simulation,
+        Builder, ClusterNode, ClusterView, ExternalClient, Failure, Options, Platform, Pod, Received,
+        Simulation,
     };
 }
 

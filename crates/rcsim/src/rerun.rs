@@ -1,6 +1,6 @@
 //! The files that a failed test leaves, and the command that runs it again.
 //!
-//! Proptest cannot know which failing case is the smallest until it has tried all, so each failing case overwrites the
+//! `proptest!` cannot know which failing case is the smallest until it has tried all, so each failing case overwrites the
 //! files of the one before. A strategy and the test's simulations know nothing of each other, so they meet in the
 //! thread's [`Attempt`].
 
@@ -23,8 +23,6 @@ thread_local! {
     static ATTEMPT: RefCell<Option<Attempt>> = const { RefCell::new(None) };
     /// The report of the last attempt that panicked. It is the smallest case's if proptest stops shrinking early.
     static PANIC_REPORT: RefCell<Option<String>> = const { RefCell::new(None) };
-    /// A further variable that the command needs to repeat the present failure.
-    static NEEDED_VARIABLE: Cell<Option<&'static str>> = const { Cell::new(None) };
     static IS_TEST_THREAD: Cell<Option<bool>> = const { Cell::new(None) };
 }
 
@@ -153,13 +151,13 @@ pub(crate) fn test_command() -> Result<String, String> {
     ATTEMPT.with_borrow(|attempt| command(attempt.as_ref()))
 }
 
-/// Makes the commands in a report set this variable to its present value.
+/// The command that runs the thread's test again, with only this case if there is one, and with the present value of a variable.
 #[cfg(feature = "proptest")]
-pub(crate) fn with_variable_in_command<T>(name: &'static str, report: impl FnOnce() -> T) -> T {
-    NEEDED_VARIABLE.set(Some(name));
-    let report = report();
-    NEEDED_VARIABLE.set(None);
-    report
+pub(crate) fn command_of_loop(
+    case: Option<&Scenario>,
+    variable: Option<&'static str>,
+) -> Result<String, String> {
+    command_for(case.map(|case| (case, Inputs::Case)), "", variable)
 }
 
 /// Saves a scenario under the last part of the test's name.
@@ -177,15 +175,19 @@ pub(crate) fn save_own_faults(scenario: &Scenario) -> Result<PathBuf, String> {
 /// Saves one of several cases of the thread's test, and returns the command that runs the test with it.
 #[cfg(feature = "proptest")]
 pub fn save_case(case: &Scenario, name: &str) -> Result<String, String> {
-    command_for(Some((case, Inputs::Case)), &format!("-{name}"))
+    command_for(Some((case, Inputs::Case)), &format!("-{name}"), None)
 }
 
 fn command(attempt: Option<&Attempt>) -> Result<String, String> {
-    command_for(attempt.map(|it| (&it.case, it.inputs)), "")
+    command_for(attempt.map(|it| (&it.case, it.inputs)), "", None)
 }
 
 /// It names the test binary: `cargo test` without the right package and features would pass, by running no test.
-fn command_for(case: Option<(&Scenario, Inputs)>, file_suffix: &str) -> Result<String, String> {
+fn command_for(
+    case: Option<(&Scenario, Inputs)>,
+    file_suffix: &str,
+    variable: Option<&'static str>,
+) -> Result<String, String> {
     let binary = binary()?;
     let test = test_name();
     let mut words = vec![binary.display().to_string()];
@@ -209,8 +211,9 @@ fn command_for(case: Option<(&Scenario, Inputs)>, file_suffix: &str) -> Result<S
         variables.push((CASE_VARIABLE, path.display().to_string()));
     }
     // An input that does not shrink goes unnoticed, so a saved case gets them too.
-    let of_proptest = ["PROPTEST_RNG_SEED", "PROPTEST_CASES", "PROPTEST_MAX_SHRINK_ITERS"];
-    for name in of_proptest.into_iter().chain(NEEDED_VARIABLE.get()) {
+    let of_proptest =
+        ["PROPTEST_RNG_SEED", "PROPTEST_CASES", "PROPTEST_MAX_SHRINK_ITERS", "PROPTEST_MAX_SHRINK_TIME"];
+    for name in of_proptest.into_iter().chain(variable) {
         variables.extend(std::env::var(name).map(|value| (name, value)));
     }
     Ok(shell::with_variables(&variables, &words))

@@ -22,6 +22,7 @@
 
 mod batches;
 mod case;
+pub(crate) mod case_loop;
 pub(crate) mod case_tree;
 mod closing_words;
 mod comparison;
@@ -30,6 +31,7 @@ mod fault_list;
 mod finished_run;
 mod property;
 mod property_error;
+mod property_judge;
 mod random_action;
 pub(crate) mod recovery;
 mod regressions;
@@ -50,8 +52,9 @@ pub use property::Property;
 pub use property_error::PropertyError;
 pub use random_action::{Family, Handover, HostFault};
 pub use timeline::{
-    Timeline, deaths, election_races, failover_faults, faults_at_elections, host_timelines,
-    interrupted_reshards, isolated_masters, rolling_upgrades, swarms, timelines, zone_losses,
+    Timeline, container_faults, deaths, election_races, failover_faults, faults_at_elections, host_timelines,
+    interrupted_reshards, isolated_masters, lasting_at_most, rolling_upgrades, swarms, timelines,
+    zone_losses,
 };
 pub use topology::{Settings, Topology, settings, topologies};
 pub use workload::workloads;

@@ -27,9 +27,10 @@ pub use rcsim_observe::{
     ActionSubject, Aspect, BlindSpot, CandidacyView, ClientFailure, ClientFailureKind, ClusterState,
     Consistency, Content, DataDigest, DataPoint, Direction, DiskTrouble, EventKind, Example,
     ExpectationPosition, Fact, FailoverCause, FaultExecution, FieldWrite, FindingFacts, FindingKind,
-    KeyState, KeyWrite, LossCause, Measure, MissingWrite, MovedSlots, Names, NoService, NodeStatus, Object,
-    Observable, OperationKind, Outage, Part, PeerView, RecordedWrite, Shortfall, StoredData, StoredEntryId,
-    StoredGroup, StoredStream, StoredValue, StreamEntry, Unchecked, Unreachable, Witness,
+    Intervention, KeyState, KeyWrite, LossCause, Measure, MissingWrite, MovedSlots, Names, NoService,
+    NodeStatus, Object, Observable, OperationKind, Outage, Part, PeerView, RecordedWrite, Shortfall,
+    StoredData, StoredEntryId, StoredGroup, StoredStream, StoredValue, StreamEntry, Unchecked, Unreachable,
+    Witness,
 };
 pub use rcsim_protocol::bus::MessageKind;
 pub use rcsim_protocol::election_hooks::{Candidate, Electorate, Random, ReplacedDecisions, VoteRequest};
@@ -50,8 +51,8 @@ pub use rcsim_scenario::{
     Budget, ClockSpec, Cluster, Code, Colour, ConfigFile, DataRates, DataSpec, Diagnostic, Diagnostics,
     DiskSpec, Edge, Exercise, FailoverOption, FaultRef, FaultTimes, FaultUnit, FsyncFault, LearnerAction,
     LessonStep, LivenessProbe, LogMoment, LostWrites, Member, MemberRole, MessageAim, Moment, Nemesis,
-    NemesisFault, NetworkSpec, NodeOverride, NodeRole, OpenQuote, Origin, OutageLimits, Ppm, Predecessor,
-    ProbeCheck, ProcessSpec, ProgramSpec, PublishedPort, QuantityError, Question, ReplyPattern,
+    NemesisFault, NetworkSpec, NodeOverride, NodeRole, OpenQuote, Origin, OutageLimits, OwnController, Ppm,
+    Predecessor, ProbeCheck, ProcessSpec, ProgramSpec, PublishedPort, QuantityError, Question, ReplyPattern,
     RequestFilter, RequestMoment, RestartChange, RestartPolicy, RunEnd, Script, ScriptError, Session,
     Severity, ShardData, Shift, Size, SlotRange, SlotRef, SpanBounds, Variable, Vocabulary, Wire, Zones,
 };

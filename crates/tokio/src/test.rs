@@ -1,18 +1,20 @@
 //! A property test: draws cases, shrinks the first that fails, and reports it.
 
+mod judge;
 mod search;
 
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use proptest::prelude::{BoxedStrategy, Just, Strategy, any};
-use proptest::strategy::ValueTree;
 use proptest::test_runner::{Config, RngSeed, TestRunner};
+use rcsim::internal::CaseLoop;
 use rcsim::prelude::{Action, Scenario, Span};
 use rcsim::strategies::{self, Case, Family, HostFault, Timeline};
 use rcsim::{Builder, Simulation};
 
-use crate::coverage::{Coverage, announce_pass};
+use self::judge::HostJudge;
+use crate::coverage::announce_pass;
 use crate::panics::{PanicLog, check_hook};
 use crate::problem::{Cause, Problem};
 use crate::trial::{Body, Trial, not_judged};
@@ -23,9 +25,6 @@ const CALM_PERIOD: Span = Span::from_secs(5);
 
 /// A strategy of the user's may offer smaller cases almost for ever.
 const MOST_SHRINK_RUNS: u32 = 1_000;
-
-/// The further cases for hosts that write too little to trigger the faults of the others.
-const SPARE_CASES: u32 = 10;
 
 /// A test of your code in many cases, each with its own seed and faults.
 #[derive(Clone, Debug)]
@@ -45,10 +44,11 @@ pub struct Test {
 impl Test {
     /// Cases with this cluster and no faults. The builder's seed becomes the [seed of the test](Test::seed).
     pub fn new(cluster: Builder) -> Test {
+        let until = rcsim::internal::given_until(&cluster).unwrap_or(CALM_PERIOD);
         match cluster.into_scenario() {
             Ok(scenario) => {
                 let seed = scenario.seed.unwrap_or(1);
-                Test::from_scenario(Scenario { seed: None, until: CALM_PERIOD, ..scenario }).seed(seed)
+                Test::from_scenario(Scenario { seed: None, until, ..scenario }).seed(seed)
             }
             Err(error) => Test::with_defaults(Err(error)),
         }
@@ -98,12 +98,13 @@ impl Test {
         Test { strategy: self.strategy.map(|cases| cases.prop_map(declare).boxed()), ..self }
     }
 
-    /// The number of cases; by default 100.
+    /// The number of cases; by default 100. The variable `PROPTEST_CASES` overrides it.
     pub fn cases(self, cases: u32) -> Test {
         Test { cases, ..self }
     }
 
-    /// The seed from which the cases are drawn; by default 1, so each run of the test has the same cases.
+    /// The seed from which the cases are drawn; by default 1, so each run of the test has the same cases. The variable
+    /// `PROPTEST_RNG_SEED` overrides it.
     pub fn seed(self, seed: u64) -> Test {
         Test { seed, ..self }
     }
@@ -122,11 +123,26 @@ impl Test {
     /// Calls `body` for each case, on a fresh thread, and again for each attempt to shrink a failing one. If the variable
     /// `RCSIM_CASE` has the path of a saved case, only that one runs. A pass prints what it has covered.
     ///
+    /// The smallest failing case is saved in the folder `rcsim-regressions` of your package, and runs first from then on.
+    ///
     /// # Errors
     /// A [`rcsim::Failure`] with the report of the smallest failing case. Another error if the cluster or the hosts
     /// are invalid, or if the test proves nothing because its hosts met no fault in any case.
     pub fn check(&self, mut body: impl FnMut(&mut Sim) -> Result + Send) -> Result {
-        self.check_cases(&mut body)
+        announce_pass(&self.judge_cases(&self.case_loop()?.with_regressions(&[]), &mut body)?);
+        Ok(())
+    }
+
+    /// Runs a twin: a test that has to fail, to show that the real one can. It saves no case for later runs, and returns the
+    /// report of the smallest failing one.
+    ///
+    /// # Errors
+    /// No case has failed, or the test proves nothing.
+    pub fn must_fail(&self, mut body: impl FnMut(&mut Sim) -> Result + Send) -> Result<rcsim::Failure> {
+        match self.judge_cases(&self.case_loop()?, &mut body) {
+            Ok(covered) => Err(not_judged(format_args!("the test had to fail, but {covered}")).into()),
+            Err(error) => error.downcast().map(|failure| *failure),
+        }
     }
 
     fn with_defaults(strategy: Result<BoxedStrategy<Case>, rcsim::Error>) -> Test {
@@ -153,35 +169,19 @@ impl Test {
         TestRunner::new(Config { rng_seed: RngSeed::Fixed(self.seed), ..Config::default() })
     }
 
-    fn check_cases(&self, body: Body<'_>) -> Result {
-        let strategy = strategies::repeatable(self.strategy.clone()?);
-        let mut runner = self.runner();
-        let mut coverage = Coverage::default();
-        let spare = if self.has_random_faults { SPARE_CASES } else { 0 };
-        for number in 1..=if rcsim::internal::has_saved_case() { 1 } else { self.cases.saturating_add(spare) }
-        {
-            if number > self.cases && !coverage.needs_spare_case() {
-                break;
-            }
-            let mut tree = strategy.new_tree(&mut runner).map_err(|why| Problem::new(Cause::Usage, why))?;
-            let trial = self.run_case(tree.current(), PanicLog::new(true), body)?;
-            match trial.result {
-                Ok(summary) => coverage.add(&summary)?,
-                // A report would call it a violation, and replace the saved case of a real one.
-                Err(problem) if problem.cause == Cause::Usage => return Err(problem.into()),
-                Err(_) if self.has_random_faults && trial.is_beyond_recovery() => coverage.leave_out(),
-                Err(_) => {
-                    if !rcsim::internal::has_saved_case() {
-                        eprintln!("Case {number} has failed. Any panic above is from before shrinking.");
-                    }
-                    return Err(self.report(trial, number, &mut tree, body)?.into());
-                }
-            }
+    fn case_loop(&self) -> Result<CaseLoop> {
+        Ok(CaseLoop::new(self.strategy.clone()?, self.cases, self.seed, MOST_SHRINK_RUNS))
+    }
+
+    /// Returns the words for a pass.
+    fn judge_cases(&self, cases: &CaseLoop, body: Body<'_>) -> Result<String> {
+        let mut judge = HostJudge::new(self, body);
+        if let Some(found) = cases.run(&mut judge).map_err(|why| Problem::new(Cause::Usage, why))? {
+            return Err(judge.report(found)?.into());
         }
-        let covered = coverage.judge()?;
+        let covered = judge.coverage.judge()?;
         check_hook()?;
-        announce_pass(&covered);
-        Ok(())
+        Ok(covered)
     }
 
     fn run_case(&self, case: Case, panics: PanicLog, body: Body<'_>) -> Result<Trial> {
@@ -200,42 +200,6 @@ impl Test {
             return Ok(Simulation::from_scenario_with(scenario, *seed, servers)?);
         }
         Ok(Simulation::from_scenario(scenario, *seed))
-    }
-
-    /// Runs a failed case again, and shrinks it if it repeats.
-    fn report(
-        &self,
-        mut smallest: Trial,
-        number: u32,
-        tree: &mut dyn ValueTree<Value = Case>,
-        body: Body<'_>,
-    ) -> Result<rcsim::Failure> {
-        let mut run = |case| self.run_case(case, PanicLog::new(false), body);
-        let mut repeats = run(smallest.case.clone())?.repeats(&smallest);
-        let mut has_candidate = repeats && tree.simplify();
-        let mut runs = 0;
-        // The tree's last candidate is the smallest case once more.
-        while has_candidate {
-            let case = tree.current();
-            let mut is_smaller = false;
-            if case == smallest.case {
-                repeats = runs == 0 || run(case)?.repeats(&smallest);
-            } else if runs < MOST_SHRINK_RUNS {
-                runs += 1;
-                if let Some(trial) = run(case)
-                    .ok()
-                    .filter(|trial| trial.cause() == smallest.cause() && !trial.is_beyond_recovery())
-                {
-                    (smallest, is_smaller) = (trial, true);
-                }
-            }
-            has_candidate = if is_smaller { tree.simplify() } else { tree.complicate() };
-        }
-        let problem = smallest.result.expect_err("only failed cases are kept");
-        let shrunk = if runs > 1 { format!(", and was shrunk in {runs} runs") } else { String::new() };
-        Ok(smallest
-            .cluster
-            .failure(format_args!("{problem}\nCase {number} failed{shrunk}. {}", repeatability(repeats))))
     }
 }
 

@@ -31,6 +31,7 @@ const NOT_DRAWN: &[(&str, &str)] = &[
         "the oracle knows the nodes by their default names, slots and roles",
         "cluster.masters cluster.replicas cluster.names cluster.nodes",
     ),
+    ("to a client it only delays a restart, or empties the disk, as the drawn restarts do", "cluster.before-start"),
     ("it matters only with a restart policy, which needs `cluster.nodes`", "timeline.crash.container"),
     (
         "the client is the instrument: each request must show one master at one moment, and each read all lost writes",

@@ -48,7 +48,7 @@ impl<'a> ProgressDisplay<'a> {
     /// Updates the display.
     pub(crate) fn show(&mut self, progress: &Progress) {
         let text = format!(
-            "{} failed, {}, {}, {}",
+            "{} not passed, {}, {}, {}",
             progress.failed,
             counted(progress.findings, "finding"),
             counted(progress.situations, "situation"),

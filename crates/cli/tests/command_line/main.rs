@@ -63,6 +63,7 @@ mod compatibility_0_7;
 mod compose_projects;
 #[cfg(unix)]
 mod consistency;
+mod controllers;
 mod documented;
 mod doors;
 mod earlier_versions;

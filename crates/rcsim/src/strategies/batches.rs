@@ -12,14 +12,14 @@ use proptest::test_runner::TestRunner;
 use super::Case;
 
 /// A batch has this many cases for each thread, so that threads rarely wait for each other.
-const CASES_PER_THREAD: usize = 64;
+pub(super) const CASES_PER_THREAD: usize = 64;
 
 /// The cases of a property, in batches.
 pub(super) struct Batches<'a> {
     pub(super) strategy: &'a BoxedStrategy<Case>,
     pub(super) runner: TestRunner,
     pub(super) remaining: usize,
-    pub(super) jobs: usize,
+    pub(super) size: usize,
 }
 
 /// Some consecutive cases.
@@ -35,7 +35,7 @@ impl Iterator for Batches<'_> {
     type Item = Result<Batch, String>;
 
     fn next(&mut self) -> Option<Result<Batch, String>> {
-        let count = self.remaining.min(self.jobs.saturating_mul(CASES_PER_THREAD));
+        let count = self.remaining.min(self.size);
         self.remaining -= count;
         let mut batch = Batch::default();
         for _ in 0..count {

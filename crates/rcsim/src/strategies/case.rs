@@ -33,12 +33,15 @@ pub struct Case {
 }
 
 impl Case {
+    /// The scenario with the seed of the case.
+    pub(super) fn with_seed(&self) -> Scenario {
+        Scenario { seed: Some(self.seed), ..self.scenario.clone() }
+    }
+
     /// The scenario to run and to save. In a case that the user has built, it may have no seed or another one, and may end
     /// before its recovery is judged.
     pub(super) fn scenario_to_hold(&self) -> Scenario {
-        let mut scenario = until_judged(self.scenario.clone());
-        scenario.seed = Some(self.seed);
-        scenario
+        until_judged(self.with_seed())
     }
 }
 
@@ -145,9 +148,9 @@ impl Layout for Scenario {
 
 impl Layout for Builder {
     fn into_base(self) -> Scenario {
-        let scenario = self.into_scenario().unwrap_or_else(|error| panic!("{error}"));
-        // The faults decide how long the clients run.
-        Scenario { until: Span::ZERO, ..scenario }
+        // By default the faults decide how long the clients run.
+        let until = self.until.unwrap_or(Span::ZERO);
+        Scenario { until, ..self.into_scenario().unwrap_or_else(|error| panic!("{error}")) }
     }
 }
 
@@ -221,7 +224,8 @@ impl SearchSubject for Version {
 impl<T: Layout> SearchSubject for T {
     fn into_template(self) -> Scenario {
         let base = self.into_base();
-        assert!(base.timeline.is_empty(), "`everything` draws the timeline, so its scenario must have none");
+        let has_only_controllers = base.timeline.iter().all(|entry| entry.controller_host().is_some());
+        assert!(has_only_controllers, "`everything` draws the timeline, so its scenario must have none");
         Scenario { states_cluster: true, ..base }
     }
 }
@@ -230,7 +234,7 @@ impl<T: Layout> SearchSubject for T {
 /// a version.
 ///
 /// # Panics
-/// If the builder has an error, the cluster is not formed, or the scenario has a timeline.
+/// If the builder has an error, the cluster is not formed, or the scenario has a timeline apart from its controller.
 pub fn everything(subject: impl SearchSubject) -> impl Strategy<Value = Case> {
     let template = subject.into_template();
     let numbers = proptest::collection::vec(any::<u16>(), CHOICES);

@@ -11,12 +11,15 @@ use std::sync::{Arc, Once};
 use proptest::prelude::*;
 use proptest::strategy::{NewTree, ValueTree};
 use proptest::test_runner::{RngSeed, TestRunner};
-use rcsim_scenario::Scenario;
 
 use super::closing_words::ClosingWords;
 use super::fault_list::FaultList;
 use super::{Case, Timeline};
 use crate::rerun::{self, CASE_VARIABLE, Inputs};
+
+/// The name of the test in the configuration of a [`CaseLoop`](super::case_loop::CaseLoop). That returns its report, whereas the cases of
+/// `proptest!` have to leave theirs with the thread.
+pub(super) const OWN_LOOP: &str = "the loop of rcsim";
 
 /// Adds the faults of a timeline to each case. The timeline's strategy must not shrink.
 #[derive(Debug)]
@@ -60,9 +63,9 @@ impl<S: Strategy<Value = (Case, Option<Timeline>)>> Strategy for CaseStrategy<S>
             has_progress: false,
             inputs: Cell::new(if is_seeded { Inputs::Case } else { Inputs::Random }),
             reads: Cell::new(0),
-            closing_words: Arc::clone(&self.closing_words),
+            closing_words: (config.test_name != Some(OWN_LOOP)).then(|| Arc::clone(&self.closing_words)),
         };
-        self.closing_words.note_case();
+        tree.closing_words.iter().for_each(|words| words.note_case());
         tree.announce();
         Ok(tree)
     }
@@ -81,7 +84,8 @@ pub(super) struct CaseTree<T> {
     inputs: Cell<Inputs>,
     /// How often the current candidate was read.
     reads: Cell<u32>,
-    closing_words: Arc<ClosingWords>,
+    /// `None` in a loop of our own.
+    closing_words: Option<Arc<ClosingWords>>,
 }
 
 #[derive(Clone)]
@@ -161,12 +165,13 @@ impl<T: ValueTree<Value = (Case, Option<Timeline>)>> CaseTree<T> {
 
     /// Trees can be nested. The outermost one does this last, so its case is saved.
     fn announce(&self) {
-        let Case { scenario, seed } = self.current.case();
-        rerun::begin_attempt(
-            Scenario { seed: Some(seed), ..scenario },
-            self.inputs.get(),
-            self.step == Step::Smallest,
-        );
+        if self.closing_words.is_some() {
+            rerun::begin_attempt(
+                self.current.case().with_seed(),
+                self.inputs.get(),
+                self.step == Step::Smallest,
+            );
+        }
     }
 }
 
@@ -177,7 +182,10 @@ impl<T: ValueTree<Value = (Case, Option<Timeline>)>> ValueTree for CaseTree<T> {
     /// in which another input of the test shrinks.
     fn current(&self) -> Case {
         let earlier_reads = self.reads.replace(self.reads.get().saturating_add(1));
-        if earlier_reads > u32::from(self.step == Step::Smallest) && self.inputs.get() == Inputs::Case {
+        if earlier_reads > u32::from(self.step == Step::Smallest)
+            && self.inputs.get() == Inputs::Case
+            && self.closing_words.is_some()
+        {
             self.inputs.set(Inputs::Seeded);
             rerun::note_inputs(Inputs::Seeded);
         }
@@ -197,10 +205,11 @@ impl<T: ValueTree<Value = (Case, Option<Timeline>)>> ValueTree for CaseTree<T> {
 
 impl<T> Drop for CaseTree<T> {
     fn drop(&mut self) {
+        let Some(closing_words) = &self.closing_words else { return };
         let has_failed = self.smallest.is_some();
         let report = rerun::end_attempt(has_failed);
         if has_failed || report.is_some() {
-            self.closing_words.note_failure(report);
+            closing_words.note_failure(report);
         }
     }
 }

@@ -1,25 +1,23 @@
 //! A property test in one expression: its cases, its claims, and what its cases must cover.
 
 use std::fmt;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use proptest::prelude::*;
-use proptest::strategy::ValueTree;
-use proptest::test_runner::{Config, RngSeed, TestRunner, contextualize_config};
 use rcsim_protocol::{ElectionHooks, Rule};
-use rcsim_runner::{CASES_WITH_TESTED_ASSUMPTIONS, KnownWeaknesses};
-use rcsim_scenario::{Count, Expectation, LostWrites, OutageLimits, Span, SpanBounds};
+use rcsim_runner::KnownWeaknesses;
+use rcsim_scenario::{Count, Expectation, LostWrites, OutageLimits, Span, SpanBounds, State};
 
-use super::batches::{Batches, run_in_order};
+use super::batches::run_in_order;
+use super::case_loop::{CaseJudge, CaseLoop, Counterexample};
 use super::case_tree::has_saved_case;
 use super::closing_words::announce;
-use super::regressions::{PACKAGE_VARIABLE, Regressions};
+use super::property_judge::PropertyJudge;
 use super::trial::{Claims, Trial};
-use super::{Case, Comparison, Coverage, Covered, Figures, FinishedRun, PropertyError, repeatable};
-use crate::rerun::{self, Inputs};
+use super::{Case, Comparison, Coverage, Covered, Figures, FinishedRun, PropertyError};
 use crate::{ClusterView, layout};
 
-/// The default for `PROPTEST_MAX_SHRINK_ITERS`. Proptest's own follows the number of cases, and is too low for a few.
+/// The default for `PROPTEST_MAX_SHRINK_ITERS`.
 const MOST_SHRINKING_RUNS: u32 = 10_000;
 
 /// A property test. Each case is judged by rcsim's invariants, by its scenario's expectations, and by your own invariants
@@ -112,6 +110,17 @@ impl Property {
         self.expecting("recovers", Expectation::LongestOutage { limits, writes: None })
     }
 
+    /// Expects that each client is served again within this time, whenever its requests begin to fail or to hang. The clients
+    /// run until that is decided.
+    pub fn serves_again_within(self, limit: impl Into<Span>) -> Property {
+        self.expecting("serves again", Expectation::ServedAgain { within: limit.into(), client: None })
+    }
+
+    /// Expects that the cluster is in this state at the end of each case.
+    pub fn ends(self, state: State) -> Property {
+        self.expecting(&format!("ends {}", state.word()), Expectation::Now { state, node: None })
+    }
+
     /// Expects that no write is lost for which WAIT returned at least `replicas`. With 0, every acknowledged write counts.
     /// A case in which WAIT never returned that many fails as inconclusive.
     pub fn keeps_confirmed_writes(self, replicas: u32) -> Property {
@@ -180,22 +189,7 @@ impl Property {
     /// # Errors
     /// The report of the smallest failing case, or what the cases have not covered.
     pub fn run(&self) -> Result<(), PropertyError> {
-        let is_persisted = self.config().failure_persistence.is_some() && !has_saved_case();
-        let regressions = if is_persisted { Regressions::of_next_property(&self.labels) } else { None };
-        let mut coverage = Coverage::default();
-        if let Some(regressions) = &regressions {
-            self.replay(regressions)?;
-        }
-
-        if let Err(error) = self.search(&mut coverage) {
-            let Some((regressions, case)) = regressions.zip(error.case()) else { return Err(error) };
-            let line = match regressions.save(case) {
-                Ok(path) => format!("saved as {}, which runs first from now on; commit it", path.display()),
-                Err(why) => format!("the case could not be saved for later runs: {why}"),
-            };
-            return Err(error.with_line(line));
-        }
-        announce(&coverage);
+        announce(&self.search(&self.case_loop().with_regressions(&self.labels))?);
         Ok(())
     }
 
@@ -205,9 +199,8 @@ impl Property {
     /// # Errors
     /// No case has failed, or one was invalid or inconclusive.
     pub fn must_fail(&self) -> Result<PropertyError, PropertyError> {
-        let mut coverage = Coverage::default();
-        match self.search(&mut coverage) {
-            Ok(()) => Err(PropertyError::not_judged(format!(
+        match self.search(&self.case_loop()) {
+            Ok(coverage) => Err(PropertyError::not_judged(format!(
                 "the property had to fail, but has passed: {coverage}; try more cases, or harsher faults"
             ))),
             Err(error) if error.is_refuted => Ok(error),
@@ -222,9 +215,8 @@ impl Property {
     /// # Errors
     /// A case is invalid or has panicked, or the stock runs lack what the property [`needs`](Self::needs).
     pub fn compare(&self, hooks: &ElectionHooks) -> Result<Comparison, PropertyError> {
-        let claims =
-            Mutex::new(Claims { keeps_all_events: true, skips_assumptions: true, ..self.claims.clone() });
-        let measure = |_, case: &Case| match copy_of(&claims).try_case(case) {
+        let judge = self.judge(Claims { keeps_all_events: true, ..self.claims.clone() });
+        let measure = |_, case: &Case| match judge.try_case(case, true) {
             Trial::Passed(summary) => Ok((Figures::of_case(&summary, false), Coverage::of(&summary))),
             Trial::Failed { summary, .. } => Ok((Figures::of_case(&summary, true), Coverage::of(&summary))),
             other => Err((Box::new(case.clone()), other)),
@@ -232,7 +224,7 @@ impl Property {
 
         let mut comparison = Comparison::default();
         let mut coverage = Coverage::default();
-        for batch in self.batches(&self.strategy) {
+        for batch in self.case_loop().batches(judge.batch_size()) {
             let pairs = batch.map_err(PropertyError::not_judged)?.cases.into_iter().flat_map(|case| {
                 let mut pair = [case.clone(), case];
                 pair[0].scenario.election_hooks = None;
@@ -241,9 +233,17 @@ impl Property {
                 pair
             });
             for (index, result) in
-                run_in_order(&Vec::from_iter(pairs), self.job_count(), &measure).into_iter().enumerate()
+                run_in_order(&Vec::from_iter(pairs), judge.jobs, &measure).into_iter().enumerate()
             {
-                let (figures, covered) = result.map_err(|(case, trial)| self.error(*case, trial))?;
+                let (figures, covered) = result.map_err(|(case, failed)| {
+                    self.error(Counterexample {
+                        case: *case,
+                        failed,
+                        number: Some(index / 2 + 1),
+                        shrinking_runs: 0,
+                        keeping: None,
+                    })
+                })?;
                 if index % 2 == 0 {
                     comparison.stock.add(figures);
                     coverage.join(covered);
@@ -279,68 +279,23 @@ impl Property {
         Property { strategy: strategy.boxed(), ..self }
     }
 
-    /// Its settings, overridden by proptest's variables as in `proptest!`.
-    fn config(&self) -> Config {
-        contextualize_config(Config {
-            cases: self.cases,
-            rng_seed: RngSeed::Fixed(self.seed),
-            max_shrink_iters: MOST_SHRINKING_RUNS,
-            ..Config::default()
-        })
+    fn case_loop(&self) -> CaseLoop {
+        CaseLoop::new(self.strategy.clone(), self.cases, self.seed, MOST_SHRINKING_RUNS)
     }
 
-    fn job_count(&self) -> usize {
-        self.jobs.unwrap_or_else(|| std::thread::available_parallelism().map_or(1, usize::from)).max(1)
+    fn judge(&self, claims: Claims) -> PropertyJudge {
+        let jobs = self.jobs.unwrap_or_else(|| std::thread::available_parallelism().map_or(1, usize::from));
+        PropertyJudge::new(claims, jobs.max(1))
     }
 
-    fn batches<'a>(&self, strategy: &'a BoxedStrategy<Case>) -> Batches<'a> {
-        let config = self.config();
-        let remaining = if has_saved_case() { 1 } else { config.cases as usize };
-        Batches { strategy, runner: TestRunner::new(config), remaining, jobs: self.job_count() }
-    }
-
-    /// Runs the cases that have failed earlier.
-    fn replay(&self, regressions: &Regressions) -> Result<(), PropertyError> {
-        for (path, case) in regressions.read(&self.strategy).map_err(PropertyError::not_judged)? {
-            let trial = self.claims.clone().try_case(&case);
-            if !matches!(trial, Trial::Passed(_)) {
-                let error = rerun::with_variable_in_command(PACKAGE_VARIABLE, || self.error(case, trial));
-                let line =
-                    format!("this is the saved case {}; delete it if it no longer applies", path.display());
-                return Err(error.with_line(line));
-            }
+    /// Runs the cases until one fails.
+    fn search(&self, cases: &CaseLoop) -> Result<Coverage, PropertyError> {
+        let mut judge = self.judge(self.claims.clone());
+        if let Some(found) = cases.run(&mut judge).map_err(PropertyError::not_judged)? {
+            return Err(self.error(found));
         }
-        Ok(())
-    }
-
-    /// Runs the generated cases until one fails.
-    fn search(&self, coverage: &mut Coverage) -> Result<(), PropertyError> {
-        let strategy = repeatable(self.strategy.clone()).boxed();
-        let claims = Mutex::new(self.claims.clone());
-
-        for batch in self.batches(&strategy) {
-            let batch = batch.map_err(PropertyError::not_judged)?;
-            let earlier_cases = coverage.cases();
-            let judge = |index: usize, case: &Case| {
-                let skips_assumptions = (earlier_cases + index) as u64 >= CASES_WITH_TESTED_ASSUMPTIONS;
-                match (Claims { skips_assumptions, ..copy_of(&claims) }).try_case(case) {
-                    Trial::Passed(summary) => Ok(Coverage::of(&summary)),
-                    other => Err(other),
-                }
-            };
-            for (result, mut runner) in
-                run_in_order(&batch.cases, self.job_count(), &judge).into_iter().zip(batch.runners)
-            {
-                match result {
-                    Ok(covered) => coverage.join(covered),
-                    Err(trial) => {
-                        let mut tree = strategy.new_tree(&mut runner).map_err(PropertyError::not_judged)?;
-                        return Err(self.shrink(trial, &mut tree));
-                    }
-                }
-            }
-        }
-        self.require(coverage)
+        self.require(&judge.coverage)?;
+        Ok(judge.coverage)
     }
 
     fn require(&self, coverage: &Coverage) -> Result<(), PropertyError> {
@@ -356,38 +311,9 @@ impl Property {
         self.needs.iter().try_for_each(|what| coverage.require(*what)).map_err(PropertyError::not_judged)
     }
 
-    fn shrink(&self, mut smallest: Trial, tree: &mut dyn ValueTree<Value = Case>) -> PropertyError {
-        let mut case = tree.current();
-        let runs = if matches!(smallest, Trial::Invalid(_)) { 0 } else { self.config().max_shrink_iters() };
-        let claims = Claims { skips_assumptions: !smallest.rests_on_assumption(), ..self.claims.clone() };
-        let mut has_failed = true;
-        for _ in 0..runs {
-            if !(if has_failed { tree.simplify() } else { tree.complicate() }) {
-                break;
-            }
-            let candidate = tree.current();
-            let trial = claims.clone().try_case(&candidate);
-            has_failed = trial.fails_like(&smallest);
-            if has_failed {
-                smallest = trial;
-                case = candidate;
-            }
-        }
-        // `RCSIM_CASE` would give this case to every property of the test. The seed alone repeats the right one.
-        if !has_saved_case() {
-            rerun::note_inputs(Inputs::Seeded);
-        }
-        self.error(case, smallest)
+    fn error(&self, found: Counterexample<Trial>) -> PropertyError {
+        PropertyError::of(found, self.claims.known_weaknesses)
     }
-
-    fn error(&self, case: Case, trial: Trial) -> PropertyError {
-        PropertyError::of_trial(case, trial, self.claims.known_weaknesses)
-    }
-}
-
-/// An invariant need not be `Sync`, so the threads take turns to copy it.
-fn copy_of(claims: &Mutex<Claims>) -> Claims {
-    claims.lock().unwrap_or_else(PoisonError::into_inner).clone()
 }
 
 impl fmt::Debug for Property {

@@ -6,8 +6,9 @@ use rcsim_observe::Verdict;
 use rcsim_runner::KnownWeaknesses;
 
 use super::Case;
+use super::case_loop::Counterexample;
 use super::trial::{Culprit, Trial};
-use crate::failure::UsedServers;
+use crate::failure::{FailedTest, UsedServers};
 use crate::{Failure, rerun};
 
 /// A property has failed, or its cases could not show that it holds.
@@ -36,32 +37,39 @@ impl PropertyError {
     }
 
     /// The error for a case that has not passed.
-    pub(super) fn of_trial(case: Case, trial: Trial, known_weaknesses: KnownWeaknesses) -> PropertyError {
+    pub(super) fn of(found: Counterexample<Trial>, known_weaknesses: KnownWeaknesses) -> PropertyError {
+        // `RCSIM_CASE` would give this case to every property of the test. The seed alone repeats the right one.
+        let command = found.test_command(false);
+        let Counterexample { case, failed, keeping, .. } = found;
         let scenario = case.scenario_to_hold();
         let case = Some(Box::new(case));
-        match trial {
+        let mut error = match failed {
             Trial::Failed { culprit, message, summary } => {
                 let is_refuted = !matches!(culprit, Culprit::Verdict(Verdict::Vacuous | Verdict::Unknown));
-                let mut servers = UsedServers::default();
-                if known_weaknesses == KnownWeaknesses::Fail {
-                    servers.options = ["--known-weaknesses", "fail"].map(str::to_owned).into();
-                }
-                let failure = Some(Box::new(Failure::new(message, *summary, &scenario, servers)));
+                let servers = UsedServers::default();
+                let test = FailedTest {
+                    servers,
+                    known_weaknesses,
+                    finds_cause: true,
+                    test_command: &|| command.clone(),
+                };
+                let failure = Some(Box::new(Failure::of_test(message, *summary, &scenario, test)));
                 PropertyError { case, failure, lines: Vec::new(), is_refuted }
             }
             Trial::Panicked(message) => {
-                rerun::note_report();
                 let saved = rerun::save_own_faults(&scenario).map(|path| path.display().to_string());
                 let lines = vec![
                     format!("a case has {message}"),
                     format!("its scenario: {}", saved.unwrap_or_else(|why| why)),
-                    format!("to repeat the test:\n{}", rerun::test_command().unwrap_or_else(|why| why)),
+                    format!("to repeat the test:\n{command}"),
                 ];
                 PropertyError { case, failure: None, lines, is_refuted: true }
             }
             Trial::Invalid(errors) => PropertyError::not_judged(format!("a case is not valid:\n{errors}")),
             Trial::Passed(_) => unreachable!("a case that has passed is no error"),
-        }
+        };
+        error.lines.extend(keeping);
+        error
     }
 
     pub(super) fn with_line(mut self, line: String) -> PropertyError {

@@ -49,10 +49,15 @@ pub enum Family {
     Failover,
     /// `redis-cli --cluster reshard` of some slots between two of the initial masters.
     Move,
+    /// `kill -9`, followed by a restart with the old disk at a new address, as when a pod moves.
+    Reschedule,
+    /// `kill -9`, followed by a restart with an empty disk at a new address. Only a [controller](crate::Builder::controller) brings
+    /// such a node back into the cluster.
+    Replace,
 }
 
 impl Family {
-    /// All kinds, the simplest first. Cases shrink towards the first kind in the list that they are drawn from.
+    /// All kinds after which the nodes keep their addresses, the simplest first. Cases shrink towards the first kind in the list that they are drawn from.
     pub const ALL: [Family; 12] = [
         Family::Crash,
         Family::Pause,
@@ -243,6 +248,13 @@ impl Fault {
         self.at_ms + self.length_ms
     }
 
+    /// The length of a death is only the time for its failover.
+    pub(super) fn limit_length(&mut self, most_ms: u64) {
+        if self.course != Course::ForGood {
+            self.length_ms = self.length_ms.min(most_ms);
+        }
+    }
+
     pub(super) fn earlier_by(&self, span_ms: u64) -> Fault {
         Fault { at_ms: self.at_ms - span_ms, ..self.clone() }
     }
@@ -335,6 +347,8 @@ impl Fault {
         let Kind::Of(family) = self.kind else { return vec![reset(&nodes[candidates[0]])] };
         let kind = match family {
             Family::Crash => NemesisFault::Crash,
+            Family::Reschedule => NemesisFault::Reschedule,
+            Family::Replace => NemesisFault::Replace,
             Family::PowerOff => NemesisFault::PowerOff,
             Family::Disk => NemesisFault::Disk,
             Family::Pause => NemesisFault::Pause,

@@ -1,8 +1,8 @@
 //! Keeps the failing cases of a property beside the user's `Cargo.toml`, and gives them back in later runs.
 
-use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
 
 use proptest::prelude::*;
 use proptest::strategy::ValueTree;
@@ -18,10 +18,8 @@ pub(super) const PACKAGE_VARIABLE: &str = "CARGO_MANIFEST_DIR";
 /// A part that is the same in so many cases counts as fixed by the test.
 const SAMPLES: usize = 32;
 
-thread_local! {
-    /// How many properties with each label the thread's test has run.
-    static RUNS: RefCell<BTreeMap<String, u32>> = const { RefCell::new(BTreeMap::new()) };
-}
+/// How many properties each test has run with each label.
+static RUNS: Mutex<BTreeMap<(String, String), u32>> = Mutex::new(BTreeMap::new());
 
 /// The folder with the saved cases of one property.
 pub(super) struct Regressions(PathBuf);
@@ -40,14 +38,18 @@ impl Regressions {
         let (target, _) = binary.file_stem()?.to_str()?.rsplit_once('-')?;
 
         let label = if labels.is_empty() { "cases".to_owned() } else { slug(&labels.join(" ")) };
-        let number =
-            RUNS.with_borrow_mut(|runs| *runs.entry(label.clone()).and_modify(|it| *it += 1).or_insert(1));
+        let mut runs = RUNS.lock().unwrap_or_else(PoisonError::into_inner);
+        let number = *runs.entry((test.to_owned(), label.clone())).and_modify(|it| *it += 1).or_insert(1);
         let name = if number == 1 { label } else { format!("{label}.{number}") };
         Some(Regressions(package.join(FOLDER).join(slug(&format!("{target} {test}"))).join(name)))
     }
 
     /// The saved cases in the order of their names, each with the parts that the test fixes today.
-    pub(super) fn read(&self, strategy: &BoxedStrategy<Case>) -> Result<Vec<(PathBuf, Case)>, String> {
+    pub(super) fn read(
+        &self,
+        strategy: &BoxedStrategy<Case>,
+        mut runner: TestRunner,
+    ) -> Result<Vec<(PathBuf, Case)>, String> {
         let entries = match std::fs::read_dir(&self.0) {
             Ok(entries) => entries,
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(Vec::new()),
@@ -59,7 +61,6 @@ impl Regressions {
         paths.retain(|path| path.extension().is_some_and(|ending| ending == "json"));
         paths.sort();
 
-        let mut runner = TestRunner::deterministic();
         let trees = (0..SAMPLES).map_while(|_| strategy.new_tree(&mut runner).ok());
         let samples = Vec::from_iter(trees.map(|tree| tree.current().scenario));
         let read = |path: PathBuf| {
@@ -114,6 +115,7 @@ fn follow_fixed_parts(saved: &mut Scenario, samples: &[Scenario]) {
         expect,
         accept,
         election_hooks,
+        controller,
         hooks_of_test
     );
 }

@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 use proptest::collection::vec;
 use proptest::prelude::*;
 use rcsim_protocol::Version;
-use rcsim_scenario::Scenario;
+use rcsim_scenario::{Scenario, Span};
 
 use super::fault_list::{BEGIN_MS, FaultList};
 use super::random_action::{
@@ -23,6 +23,8 @@ pub struct Timeline {
     /// The hosts that the actions hit; empty if they hit nodes.
     hosts: Vec<String>,
     style: Style,
+    /// The longest time that a fault may last, in ms.
+    longest_ms: u64,
 }
 
 /// How the drawn actions become faults.
@@ -67,7 +69,7 @@ pub fn swarms(
             chosen.push(families[0]);
         }
         let kinds = chosen.into_iter().map(Kind::Of).collect();
-        Timeline { kinds, actions, fewest, hosts: Vec::new(), style: Style::ForCluster }
+        Timeline { kinds, actions, fewest, hosts: Vec::new(), style: Style::ForCluster, longest_ms: u64::MAX }
     })
 }
 
@@ -129,6 +131,23 @@ pub fn isolated_masters(count: RangeInclusive<usize>) -> impl Strategy<Value = T
     scenes(Scene::Isolation, &[Family::Isolate], count)
 }
 
+/// The faults of a container platform. This many times, a node is killed, and returns at its old address, at a new one, or at a new
+/// one without its volume. Each is of another shard, as long as there is one, and fails only after the cluster has had 10 s to
+/// recover from the failover before. In half of these, the cluster's [controller](crate::Builder::controller) is killed, paused
+/// or cut off meanwhile.
+pub fn container_faults(count: RangeInclusive<usize>) -> impl Strategy<Value = Timeline> + Clone + use<> {
+    scenes(Scene::Container, &[Family::Crash, Family::Reschedule, Family::Replace, Family::Replace], count)
+}
+
+/// The same timelines, with each fault that ends shortened to at most this length.
+pub fn lasting_at_most(
+    timelines: impl Strategy<Value = Timeline>,
+    length: impl Into<Span>,
+) -> impl Strategy<Value = Timeline> {
+    let longest_ms = length.into().as_millis().max(1);
+    timelines.prop_map(move |timeline| Timeline { longest_ms, ..timeline })
+}
+
 /// One zone crashes, loses its power or is cut off, and does not come back.
 ///
 /// # Panics
@@ -183,6 +202,7 @@ fn timelines_of(
         fewest,
         hosts: hosts.clone(),
         style: Style::ForCluster,
+        longest_ms: u64::MAX,
     })
 }
 
@@ -218,6 +238,7 @@ impl Timeline {
                 faults = procedure.faults(faults.remove(0), &self.actions[0], scenario)
             }
         }
+        faults.iter_mut().for_each(|fault| fault.limit_length(self.longest_ms));
         FaultList::new(faults, self.fewest)
     }
 }

@@ -86,7 +86,7 @@ impl<'a> Explanation<'a> {
                 let shown = evidence::of(run, finding);
                 let mut remarks = vec![finding.text.clone()];
                 if let Some(weakness) = finding.known_as {
-                    remarks.push(weakness_note(weakness));
+                    remarks.push(weakness_note(run.summary, finding, weakness));
                     let event =
                         finding.attribution.as_ref().map(|it| attributions::in_words(&run, &it.cause));
                     remarks.extend(event.map(|it| format!("how: {it}")));

@@ -51,7 +51,7 @@ pub fn causes_of(run: FinishedRun<'_>, harms: &[Harm], go_on: &dyn Fn() -> bool)
     // Recording the states would slow down every run that passes. A user's program may have effects outside of the run.
     if !harms.is_empty()
         && run.summary.events <= most_events
-        && !run.scenario.runs_programs()
+        && (!run.scenario.runs_programs() || run.summary.has_interventions())
         && let Ok(observed) = ObservedRun::of(run.scenario, run.options, run.servers, go_on)
         && observed.summary.fingerprint == run.summary.fingerprint
     {

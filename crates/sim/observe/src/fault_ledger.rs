@@ -31,6 +31,29 @@ pub struct FaultLedger {
     pub must_fire: bool,
     /// Its effects by name: messages cut, connections reset, writes lost …; zeros are left out.
     pub effect: BTreeMap<&'static str, u64>,
+    /// If it runs a controller, what that has done to the cluster, in order of time.
+    pub interventions: Vec<Intervention>,
+}
+
+/// A controller's command that can change a node, or its order to stop or start one.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Intervention {
+    /// When it was sent, in ns.
+    pub at_ns: u64,
+    /// The name of the node that got the command; `None` for an order.
+    pub node: Option<String>,
+    /// Its name with its subcommand, such as `CLUSTER FORGET`, or the first word of an order.
+    pub verb: String,
+    /// The whole of it, without passwords, and with names in place of node IDs.
+    pub text: String,
+}
+
+impl Intervention {
+    /// An intervention with these parts.
+    pub fn new(at_ns: u64, node: Option<String>, verb: String, text: String) -> Intervention {
+        Intervention { at_ns, node, verb, text }
+    }
 }
 
 /// The entry that another one is a step of. Users choose ids, so only this says which entries belong together.

@@ -18,7 +18,7 @@ pub use advice::{AdviceAim, FurtherTrials, TrialCost, TriedChange};
 pub use aftermath::{
     Evictions, FailedOperation, FailingClient, OpenSlot, OperationFailure, Repair, RepairStep,
 };
-pub use causes::{Executed, Factor, HarmKind, Odds, SearchOutcome, TestedHarm};
+pub use causes::{Executed, Factor, HarmKind, NeededCommand, Odds, SearchOutcome, TestedHarm};
 pub use lost_keys::{DataLoss, KeyCount};
 
 /// A request that is served later than this counts as slow, in ns.

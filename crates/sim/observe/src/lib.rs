@@ -91,7 +91,7 @@ pub use data::{
 };
 pub use ending::{Ending, NoService, Outage, Unreachable};
 pub use event::{Event, EventKind, MovedSlots, event_names};
-pub use fault_ledger::{Direction, FaultExecution, FaultLedger, PartOf, StepKind};
+pub use fault_ledger::{Direction, FaultExecution, FaultLedger, Intervention, PartOf, StepKind};
 pub use finding::{ExpectationPosition, Finding, FindingFacts, FindingKind, Shortfall};
 pub use fsync::{Fsync, FsyncCaller};
 pub use harm::RunHarm;

@@ -501,6 +501,8 @@ pub enum ExitCause {
     Watchdog,
     /// A command told a server binary to crash, such as DEBUG SEGFAULT.
     DebugCommand,
+    /// The script before its start has failed, so the server did not start.
+    StartScript,
     /// A server binary exited with an error status that has no cause of its own above.
     ErrorStatus,
     /// Redis stops on an assertion here: the keys of a lost slot are deleted while writes are paused (DV-105).

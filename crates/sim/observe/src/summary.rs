@@ -136,6 +136,11 @@ pub struct Summary {
 }
 
 impl Summary {
+    /// Whether a controller has changed the cluster.
+    pub fn has_interventions(&self) -> bool {
+        self.faults.iter().any(|it| !it.interventions.is_empty())
+    }
+
     /// The invariants that were not judged, and the causes of the violations that do not count.
     pub fn judgement(&self) -> &Judgement {
         &self.judgement

@@ -56,6 +56,8 @@ pub struct Brief<'a> {
     pub about: &'a RunInfo,
     /// The first line, with the scenario, the seed and the cluster.
     pub heading: &'a str,
+    /// Whether a Rust test shows it, whose reader has no command line.
+    pub is_of_test: bool,
 }
 
 impl Brief<'_> {
@@ -128,6 +130,7 @@ impl Brief<'_> {
                 .iter()
                 .any(|it| matches!(it.outcome, SearchOutcome::NotTried | SearchOutcome::OutOfBudget));
         let more = match needs_explanation(run) && is_open {
+            _ if self.is_of_test => "next: RCSIM_VERBOSE=1 tells the whole story",
             true if harms.iter().any(|it| it.has_cause()) => {
                 "next: -v tells the whole story, and `rcsim explain` looks for further causes"
             }
@@ -157,7 +160,7 @@ fn needs_explanation(run: &Summary) -> bool {
 
 /// The main failover of a run and its verdict, for a newcomer, in at most `room` lines of the standard width.
 pub fn introduction(run: &Summary, room: usize, width: usize, paint: &dyn Paint) -> String {
-    let brief = Brief { run, about: &RunInfo::default(), heading: "" };
+    let brief = Brief { run, about: &RunInfo::default(), heading: "", is_of_test: false };
     let story_room = room.saturating_sub(brief.verdict(CUTS[0], SCREEN_WIDTH, &Plain).len() + 1);
     let story = Excerpt::of_main_failover(run, story_room).map(|story| story.text(run, width, paint));
     joined(vec![story.unwrap_or_default(), brief.verdict(CUTS[0], width, paint)])

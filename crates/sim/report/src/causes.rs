@@ -1,6 +1,8 @@
 //! The causes of a run's harms, in words and as JSON. Every clause is a record of the run or the result of an experiment.
 
-use rcsim_observe::impact::{Executed, Factor, HarmKind, Odds, SearchOutcome, TestedHarm};
+mod commands;
+
+use rcsim_observe::impact::{Executed, Factor, HarmKind, NeededCommand, Odds, SearchOutcome, TestedHarm};
 use rcsim_observe::summary::Millis;
 use rcsim_observe::{ActionKind, Event, FindingKind, Record, Summary};
 use rcsim_protocol::phrases::{agreeing, counted, counted_with_commas, enumerated, with_commas};
@@ -24,6 +26,7 @@ pub fn rows(run: &Summary, harms: &[TestedHarm], has_details: bool) -> Vec<Answe
     let mut untested = 0;
     for (index, harm) in harms.iter().enumerate() {
         let is_open = harm.factors.is_empty()
+            && harm.commands.is_empty()
             && matches!(harm.outcome, SearchOutcome::NotTried | SearchOutcome::OutOfBudget);
         if index > 0 && is_open {
             untested += 1;
@@ -34,7 +37,8 @@ pub fn rows(run: &Summary, harms: &[TestedHarm], has_details: bool) -> Vec<Answe
         let is_repeated = index > 0
             && harm.has_cause()
             && harms[index - 1].has_cause()
-            && harms[index - 1].factors == harm.factors;
+            && harms[index - 1].factors == harm.factors
+            && is_same(&harms[index - 1].commands, &harm.commands);
         if is_repeated {
             // Two expectations may have missed their aims by the same harm.
             if harm_in_words(run, &harms[index - 1]) != harm_in_words(run, harm) {
@@ -58,11 +62,33 @@ pub fn rows(run: &Summary, harms: &[TestedHarm], has_details: bool) -> Vec<Answe
     rows
 }
 
+fn is_same(one: &[NeededCommand], other: &[NeededCommand]) -> bool {
+    let key = |it: &NeededCommand| (it.fault, it.interventions[0]);
+    one.iter().map(key).eq(other.iter().map(key))
+}
+
+/// Adds the commands of controllers to the rows `cause` and `tested`, or puts such rows first if the faults are not known.
+fn add_commands(rows: &mut Vec<AnswerRow>, run: &Summary, harm: &TestedHarm) {
+    let joined = |words: fn(&Summary, &NeededCommand) -> String| {
+        Vec::from_iter(harm.commands.iter().map(|it| words(run, it))).join("; ")
+    };
+    let clauses = [("tested", joined(commands::test_in_words)), ("cause", joined(commands::in_words))];
+    for (label, clause) in clauses.into_iter().filter(|(_, clause)| !clause.is_empty()) {
+        match rows.iter_mut().find(|row| row.label == label && harm.has_cause()) {
+            Some(row) => row.lines[0] += &format!("; {clause}"),
+            None => rows.insert(0, AnswerRow::new(label, Style::Heading, clause)),
+        }
+    }
+}
+
 fn rows_of_harm(run: &Summary, harm: &TestedHarm, has_details: bool) -> Vec<AnswerRow> {
     let row = |label, line: String| Some(AnswerRow::new(label, Style::Heading, line));
     let doubt = |label, line: String| Some(AnswerRow::new(label, Style::Doubt, line));
     let factors = || factors_in_words(run, &harm.factors, has_details);
     let narrowed = |why: String| match harm.factors.iter().filter(|it| it.is_needed()).count() {
+        0 if !harm.commands.is_empty() => {
+            doubt("not tested", format!("which faults it also needs, because {why}"))
+        }
         0 => doubt("not tested", format!("the cause is not known, because {why}")),
         _ => doubt(
             "narrowed",
@@ -79,6 +105,12 @@ fn rows_of_harm(run: &Summary, harm: &TestedHarm, has_details: bool) -> Vec<Answ
             let line = test_in_words(run, harm, odds, hits_without);
             let tested = if odds.hits < CONFIRMING_HITS { doubt("rare", line) } else { row("tested", line) };
             vec![row("cause", factors()), how, tested]
+        }
+        SearchOutcome::NoFactor(odds) if !harm.commands.is_empty() => {
+            vec![
+                how,
+                row("faults", format!("it needs none: without them, it happens {}", odds_in_words(odds))),
+            ]
         }
         SearchOutcome::NoFactor(odds) if harm.factors.is_empty() => {
             let odds = odds_in_words(odds);
@@ -108,7 +140,9 @@ fn rows_of_harm(run: &Summary, harm: &TestedHarm, has_details: bool) -> Vec<Answ
     };
     rows.extend(given_in_words(run, harm).map(|line| row("given", line)));
     rows.extend(second_way_in_words(run, harm).map(|line| row("second way", line)));
-    rows.into_iter().flatten().collect()
+    let mut rows = Vec::from_iter(rows.into_iter().flatten());
+    add_commands(&mut rows, run, harm);
+    rows
 }
 
 /// The entries that every experiment has kept, with the reason.
@@ -330,6 +364,7 @@ fn harm_json(run: &Summary, harm: &TestedHarm) -> Value {
         "result": result,
         "entries": entries(&harm.factors, Factor::is_needed),
         "safeguards": harm.factors.iter().filter_map(safeguard).collect::<Value>(),
+        "commands": harm.commands.iter().map(|it| commands::json(run, it)).collect::<Value>(),
         "in_spite_of": entries(&harm.factors, |it| matches!(it, Factor::Defeated(_))),
         "given": entries(&harm.factors, |it| matches!(it, Factor::Premise(_) | Factor::RoleChange(_))),
         "masters": harm.masters.iter().map(|it| run.names.place(*it)).collect::<Value>(),

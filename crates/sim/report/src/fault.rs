@@ -1,7 +1,7 @@
 //! The sentences for faults, with the words of the timeline.
 
 use rcsim_observe::summary::Names;
-use rcsim_observe::{ActionKind, ActionSubject, FaultExecution, FaultLedger, Summary};
+use rcsim_observe::{ActionKind, ActionSubject, FaultExecution, FaultLedger, Intervention, Summary};
 use rcsim_protocol::passwords::without_passwords;
 use rcsim_protocol::phrases::enumerated;
 
@@ -127,7 +127,18 @@ fn is_program(ledger: &FaultLedger) -> bool {
 }
 
 /// A program sends a command.
-pub(crate) fn asked(ledger: Option<&FaultLedger>, number: u32) -> Sentence {
+pub(crate) fn asked(ledger: Option<&FaultLedger>, number: u32, names: &Names) -> Sentence {
+    let is_meant = |it: &&Intervention| Some(it.at_ns) == names.now_ns && it.node.is_some();
+    if let Some((ledger, sent)) = ledger.and_then(|it| Some((it, it.interventions.iter().find(is_meant)?))) {
+        let rest = format!("the command {}", beginning(&sent.text));
+        return say(
+            Symbol::Fault,
+            Interest::Story,
+            "gets",
+            rest,
+            format!("sent by {}", ledger.targets().join(" ")),
+        );
+    }
     by_program(ledger, number, Interest::Trace, "sends", "a command".to_owned())
 }
 

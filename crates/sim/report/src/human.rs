@@ -208,7 +208,7 @@ impl RunReport<'_> {
             lines.push(format!("    and {} more like this (-v shows them)", similar_findings.others.len()));
         }
         if let Some(weakness) = finding.known_as {
-            lines.push(format!("    {}", weakness_note(weakness)));
+            lines.push(format!("    {}", weakness_note(self.summary, finding, weakness)));
             lines.extend(cause_line(self.summary, finding).map(|line| format!("    {line}")));
         } else if finding.kind != FindingKind::Expectation {
             lines.push(format!(
@@ -224,7 +224,7 @@ impl RunReport<'_> {
         // would read as a recovery.
         let told = |record: &&Record| match record.event {
             _ if self.level == Some(Interest::Trace) => true,
-            Event::ProgramAsked { .. } => false,
+            Event::ProgramAsked { .. } => record.place.is_some(),
             Event::FaultEnded { fault } => {
                 self.summary.faults.get(fault as usize).is_none_or(|it| !it.started_at(record.at_ns))
             }

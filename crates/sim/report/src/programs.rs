@@ -47,7 +47,7 @@ pub(crate) fn sections(summary: &Summary, level: Option<Interest>, paint: &dyn P
 /// the only one. Failing that, it has only their number.
 pub(crate) fn short_sections(summary: &Summary, room: usize, paint: &dyn Paint) -> Vec<Vec<String>> {
     let digits = second_digits(summary);
-    let programs = &summary.programs;
+    let programs = &Vec::from_iter(summary.programs.iter().filter(|it| !is_routine(it, summary)).cloned());
     let mut transcripts =
         Vec::from_iter(programs.iter().map(|program| transcript(program, digits, false, paint)));
     for lines in &mut transcripts {
@@ -73,6 +73,13 @@ pub(crate) fn short_sections(summary: &Summary, room: usize, paint: &dyn Paint) 
         lines.splice(HEAD_LINES..lines.len() - OF_A_FAILURE, ["  … (-v shows all of it)".to_owned()]);
     }
     vec![lines]
+}
+
+/// Whether the story says all about a program: it has printed nothing, and is a controller or has let a node start.
+fn is_routine(program: &ProgramRun, summary: &Summary) -> bool {
+    let is_controller = summary.faults.iter().any(|it| it.id == program.id && !it.interventions.is_empty());
+    program.output.is_empty()
+        && (is_controller || succeeded(program) && summary.names.places.contains(&program.terminal))
 }
 
 fn succeeded(program: &ProgramRun) -> bool {

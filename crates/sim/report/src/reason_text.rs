@@ -299,6 +299,7 @@ pub fn exit(why: ExitCause) -> &'static str {
         ExitCause::Signal => "a signal killed it",
         ExitCause::Watchdog => "rcsim's watchdog killed it, because it hung",
         ExitCause::DebugCommand => "a DEBUG command told it to crash",
+        ExitCause::StartScript => "its script before-start has failed",
         ExitCause::UnusablePort => "it cannot listen with its `port` and `cluster-port`",
         ExitCause::ErrorStatus => "it exited with an error; its log has the cause",
     }

@@ -14,7 +14,7 @@ mod warnings;
 
 use std::collections::BTreeMap;
 
-use rcsim_observe::{BinaryReport, Doubt, Event, FindingKind, LossCause, Summary, Verdict};
+use rcsim_observe::{BinaryReport, Doubt, Event, Finding, FindingKind, LossCause, Summary, Verdict};
 use rcsim_protocol::phrases::{enumerated, with_commas};
 
 use crate::applications::{WHY_RUNS_DIFFER, untested};
@@ -262,6 +262,7 @@ pub fn doubts_in_words(run: &Summary) -> Option<String> {
 fn reasons(run: &Summary, idle: &[idle_faults::IdleFault]) -> Vec<String> {
     let mut violations = violations::unexplained(run);
     if run.verdict >= Verdict::Liveness {
+        violations.extend(violations::after_controllers(run));
         // If nothing else has failed the run, it is the option `--known-weaknesses fail`.
         let is_only_reason = violations.is_empty() && run.findings.iter().all(|it| it.known_as.is_some());
         violations.extend(violations::weaknesses_among(run, &|it| it.facts.is_lasting || is_only_reason));
@@ -373,7 +374,10 @@ fn is_by_design(cause: LossCause) -> bool {
 }
 
 /// The note under a finding that a known weakness explains. The prefix `W-` tells it from the rule with the same id.
-pub fn weakness_note(id: &str) -> String {
+pub fn weakness_note(run: &Summary, finding: &Finding, id: &str) -> String {
+    if violations::follows_controller(run, finding) {
+        return "this came after a command of the controller".to_owned();
+    }
     format!("this is a known weakness of real servers: `rcsim lookup W-{id}` explains it")
 }
 

@@ -83,9 +83,14 @@ fn aims(run: &Summary, scenario: &Scenario, options: &Options, cost: TrialCost) 
     let of_finding = |finding: &Finding| match (finding.kind, expectation_of_finding(scenario, finding)) {
         (FindingKind::Liveness, _) => Some(AdviceAim::Outage),
         (_, Some(Expectation::LostAcknowledgedWrites(_))) => Some(AdviceAim::Loss),
-        (_, Some(Expectation::Availability { .. } | Expectation::Answered { .. })) => {
-            Some(AdviceAim::Requests)
-        }
+        (
+            _,
+            Some(
+                Expectation::Availability { .. }
+                | Expectation::Answered { .. }
+                | Expectation::ServedAgain { .. },
+            ),
+        ) => Some(AdviceAim::Requests),
         (_, Some(Expectation::LongestOutage { limits, .. } | Expectation::TimeDown { limits, .. })) => {
             limits.0.at_least.is_none().then_some(AdviceAim::Outage)
         }

@@ -73,6 +73,21 @@ pub(crate) fn describe(
     applications
 }
 
+/// Takes the requests of controllers out of the figures. One that uses no key is no client, and it has to poll dead nodes.
+pub(crate) fn forget_polls(tallies: &mut [Tally], applications: &[Application], world: &World) {
+    for (tally, application) in tallies.iter_mut().zip(applications) {
+        let uses_keys = || application.requests.all().iter().any(|it| it.keys().next().is_some());
+        let asks_for_state = || {
+            let mut commands = application.requests.all().iter().filter_map(LoggedRequest::command);
+            commands.any(|it| it.is(0, "CLUSTER") || it.is(0, "INFO"))
+        };
+        if world.scenario().controller_hosts().contains(&application.name) && !uses_keys() && asks_for_state()
+        {
+            *tally = Tally::new(tally.client());
+        }
+    }
+}
+
 /// The end of an idle connection earns no pass, but it can be the cause of a failure.
 fn has_failed_after_disconnect(world: &World, application: &Application, since_ns: u64) -> bool {
     let mut recent = application.requests.all().iter().filter(|it| it.sent_ns >= since_ns);

@@ -116,7 +116,10 @@ impl Reruns<'_> {
             return Err("server binaries take no `data`");
         }
         let overrides = Vec::from_iter(overrides.iter().map(|(path, value)| (path.as_str(), value.as_str())));
-        rcsim_scenario::parse_with(&self.plan.to_json(), "rerun", &crate::vocabulary(), &overrides)
+        let vocabulary =
+            rcsim_scenario::Vocabulary { has_hooks: self.plan.controller.is_some(), ..crate::vocabulary() };
+        rcsim_scenario::parse_with(&self.plan.to_json(), "rerun", &vocabulary, &overrides)
+            .map(|changed| changed.with_code_of(self.plan))
             .map_err(|_| "this cluster cannot start with that value")
     }
 
@@ -189,7 +192,11 @@ impl Reruns<'_> {
 fn is_about_cost(plan: &Scenario, finding: &Finding, run: &Summary) -> bool {
     match expectation_of_finding(plan, finding) {
         None => finding.kind == FindingKind::Liveness,
-        Some(Expectation::Eventually { .. } | Expectation::Availability { .. }) => true,
+        Some(
+            Expectation::Eventually { .. }
+            | Expectation::Availability { .. }
+            | Expectation::ServedAgain { .. },
+        ) => true,
         Some(Expectation::LongestOutage { limits, writes } | Expectation::TimeDown { limits, writes }) => {
             let counts_writes = limits.counts_writes(*writes);
             let down_ns = if counts_writes { run.impact.without_writes_ns() } else { run.impact.down_ns() };

@@ -43,6 +43,8 @@ pub use reduced::reduced_scenario;
 
 /// An event of a server binary or of a user's program costs as much as so many of the model.
 const PROCESS_COST: u64 = 100;
+/// A run in which a user's program has changed the cluster gets so many further experiments.
+const RUNS_OF_CONTROLLERS: u64 = 16;
 /// The cost of an event rises by one for every so many nodes, because each message tells of more of them.
 const NODES_PER_COST: u64 = 16;
 
@@ -58,7 +60,7 @@ pub struct SearchBudget {
 }
 
 impl SearchBudget {
-    /// For a report that nobody has asked for a cause. It never reruns a user's program.
+    /// For a report that nobody has asked for a cause. It reruns a user's program only if that is a controller.
     pub const DEFAULT: SearchBudget =
         SearchBudget { harms: 2, runs: 300, events: 2_500_000, runs_of_processes: 0 };
     /// For a user who has asked.
@@ -74,6 +76,10 @@ impl SearchBudget {
     fn limits(self, run: &FinishedRun<'_>) -> (u64, u64) {
         let has_programs = run.scenario.runs_programs();
         let has_processes = has_programs || !run.servers.is_empty();
+        // Without experiments, the server would be blamed for what a controller has done to it.
+        if has_programs && self.events < u64::MAX && run.summary.has_interventions() {
+            return (self.runs_of_processes + RUNS_OF_CONTROLLERS, u64::MAX);
+        }
         if has_programs || has_processes && self.runs_of_processes > 0 {
             return (self.runs_of_processes, u64::MAX);
         }

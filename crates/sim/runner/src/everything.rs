@@ -101,5 +101,6 @@ fn draw_in_theme(
     if !setup.is_given(unlogged_buffer::PREAMBLE) && setup.given.is_none() {
         unlogged_buffer::avoid(&mut drawn, &setup.steering);
     }
+    crate::controller_faults::add_to_drawn_plan(&mut drawn, template, dice.choices());
     (setup, drawn)
 }

@@ -235,6 +235,10 @@ impl JudgedRun {
         self.operations.unpacked()
     }
 
+    pub(crate) fn operation_log(&self) -> &rcsim_check::OperationLog {
+        &self.operations
+    }
+
     /// The violations of invariants so far. Lost writes are only reported at the end, because some reappear.
     pub fn findings(&self) -> &[Finding] {
         self.judge.findings()

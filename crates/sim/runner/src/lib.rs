@@ -37,6 +37,7 @@ mod bench;
 mod causes;
 mod clients;
 mod cluster_faults;
+mod controller_faults;
 mod everything;
 mod expectations;
 mod failovers;

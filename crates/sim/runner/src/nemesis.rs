@@ -15,6 +15,7 @@ use rcsim_scenario::{
 };
 use rcsim_world::{Identity, ServerError, Servers};
 
+use crate::controller_faults;
 use crate::everything::{CommandTable, draw_everything, draw_with_commands, drop_unknown_settings};
 use crate::random_fault::FaultGenerator;
 
@@ -98,6 +99,13 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Scenario {
     if let Some(zones) = &zones {
         entries.iter_mut().for_each(|entry| replace_zones_by_nodes(&mut entry.action, zones));
     }
+    let choices = &mut streams.stream("nemesis-hosts", &[]);
+    entries.extend(controller_faults::of_hosts(
+        &program_hosts(&nemesis),
+        from.as_millis()..nemesis.to.as_millis(),
+        times,
+        choices,
+    ));
     let stream = &mut streams.stream("nemesis-request", &[]);
     if let Some(writes) = planned.request_faults.take()
         && stream.chance(1, 2)
@@ -159,6 +167,18 @@ fn pick_request_fault(writes: u32, stream: &mut Stream) -> Entry {
         _ => Action::LagReplicas { who: Target::It, by: second, length: Some(second) },
     };
     Entry { when: filter.trigger(1 + stream.below(writes)), ..entry(1, 0, action) }
+}
+
+/// The hosts of programs among the nemesis's `nodes`.
+fn program_hosts(nemesis: &Nemesis) -> Vec<String> {
+    let targets = match &nemesis.nodes {
+        Some(Target::List(targets)) => &targets[..],
+        other => other.as_slice(),
+    };
+    targets
+        .iter()
+        .filter_map(|it| if let Target::Terminal(host) = it { Some(host.clone()) } else { None })
+        .collect()
 }
 
 fn may_hit(nemesis: &Nemesis, node: &str) -> bool {

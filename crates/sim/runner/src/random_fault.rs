@@ -80,7 +80,7 @@ impl FaultGenerator<'_> {
         let peer = (peer != victim).then(|| target(peer));
         let mut victim_count = 1;
         let action = match kind {
-            NemesisFault::Crash => Action::Crash(node),
+            NemesisFault::Crash | NemesisFault::Reschedule | NemesisFault::Replace => Action::Crash(node),
             NemesisFault::PowerOff => Action::PowerOff(node),
             NemesisFault::Stop => Action::Stop { who: node, grace: Span::from_secs(10) },
             NemesisFault::Pause => Action::Pause { who: node, length },
@@ -100,7 +100,7 @@ impl FaultGenerator<'_> {
                 Action::Slow { node, each_loop, length }
             }
         };
-        let restart = kind.needs_restart().then(|| self.restart(target(victim), choices));
+        let restart = kind.needs_restart().then(|| self.restart(kind, target(victim), choices));
         Some(RandomFault { action, restart, victim_count })
     }
 
@@ -124,9 +124,9 @@ impl FaultGenerator<'_> {
         (!self.versions.is_empty()).then(|| self.versions[choices.index(self.versions.len())])
     }
 
-    fn restart(&self, who: Target, choices: &mut dyn Choices) -> Action {
-        let disk = DiskContents::Kept;
-        let address = Address::Same;
+    fn restart(&self, kind: NemesisFault, who: Target, choices: &mut dyn Choices) -> Action {
+        let disk = if kind == NemesisFault::Replace { DiskContents::Empty } else { DiskContents::Kept };
+        let address = if kind.moves_node() { Address::New } else { Address::Same };
         match self.pick_version(choices) {
             Some(version) => Action::Upgrade { who, disk, address, version },
             None => Action::Restart { who, disk, address },

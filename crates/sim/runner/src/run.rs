@@ -287,7 +287,10 @@ impl<'a> Driver<'a> {
         if is_unfinished && !self.run.world().scenario().is_generated() {
             self.extend_period()?;
         }
-        if self.run.heal_all_faults(self.observer) { self.await_recovery() } else { Ok(()) }
+        if self.run.heal_all_faults(self.observer) {
+            self.await_recovery()?;
+        }
+        if end == RunEnd::Until { Ok(()) } else { self.await_served_clients() }
     }
 
     fn await_programs(&mut self) -> Result<(), Abort> {

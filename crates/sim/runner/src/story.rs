@@ -47,8 +47,9 @@ fn is_part(record: &Record) -> bool {
         | Event::AofRewritten { .. }
         | Event::AofWriteDelayed { .. }
         | Event::VoteSent { .. }
-        | Event::ProgramAsked { .. }
         | Event::KeyEvicted { .. } => false,
+        // Only the interventions of controllers have a place.
+        Event::ProgramAsked { .. } => record.place.is_some(),
         Event::NodeRemoved { why, .. } => matches!(why, Departure::Forget | Departure::Reset),
         Event::ConfigEpochChanged { cause, .. } => *cause != EpochCause::Election,
         Event::SlotsMoved { cause, .. } => *cause != BindCause::Promotion,

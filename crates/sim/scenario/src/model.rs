@@ -12,6 +12,7 @@ mod client;
 mod cluster;
 mod command;
 mod command_line;
+mod controller;
 mod data;
 mod device;
 mod end;
@@ -55,6 +56,7 @@ pub use cluster::{
 };
 pub use command::{Argument, ReplyPattern};
 pub use command_line::{CommandLine, OpenQuote};
+pub use controller::OwnController;
 pub use data::{BigKey, DataRates, DataSpec, ShardData};
 pub use device::{DiskSpec, Distribution, NetworkSpec, ProcessSpec};
 pub use end::RunEnd;
@@ -163,12 +165,14 @@ object! {
         /// Marks a search for unknown bugs, such as a scenario that rcsim has generated as a whole. It accepts every harm
         /// and known weakness, and rcsim does not test its assumptions.
         pub generated: bool = with_default("generated", "false", "true"),
-        /// The Rust test whose hooks change the election in this case. Only that test can run it.
+        /// The Rust test that has the election hooks or the controller of this case. Only that test can run it.
         pub hooks_of_test: Option<String> = optional("hooks-of-test", r#""a_shorter_delay""#),
     }
     also {
         /// Those hooks. A file has only the name of their test.
         pub election_hooks: Option<rcsim_protocol::ElectionHooks>,
+        /// The controller of that test.
+        pub controller: Option<OwnController>,
         /// The values that its file gives although they equal the defaults. Ask [`Scenario::gives`].
         pub stated_defaults: Vec<AssumedValue>,
         /// Whether a test or a client outside the scenario may send commands to its nodes.

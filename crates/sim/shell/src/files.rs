@@ -108,6 +108,17 @@ impl Interpreter {
         }
     }
 
+    /// Those of the `known` paths that scripts have removed, and then the files that they have written, with their texts.
+    pub fn changed_files(&self, known: &[String]) -> Vec<(String, Option<String>)> {
+        let files = locked(&self.shared.files);
+        let removed = known.iter().filter(|path| files.is_removed(path)).map(|path| (path.clone(), None));
+        let written = files.entries.iter().filter_map(|(path, entry)| match entry {
+            Entry::Text(text) => Some((path.clone(), Some(text.clone()))),
+            Entry::Opaque | Entry::Folder => None,
+        });
+        removed.chain(written).collect()
+    }
+
     pub(crate) fn absolute(&self, path: &str) -> String {
         absolute(&self.folder, path)
     }

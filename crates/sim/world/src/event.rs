@@ -101,6 +101,8 @@ pub enum WorldEvent {
         /// The step.
         step: RestartStep,
     },
+    /// The orders that controllers have just given are carried out.
+    Orders,
     /// The zones are compared with the roles of the nodes.
     CheckZones,
 }

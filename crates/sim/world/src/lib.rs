@@ -51,7 +51,8 @@ pub use clients::OverdueRequests;
 pub use event::{Wakeup, WorldEvent};
 pub use host::DiskTrap;
 pub use io::{
-    ApplicationHost, CommandResult, EntryEdge, HostEvent, StreamError, StreamId, is_administration,
+    ApplicationHost, CommandResult, EntryEdge, HostEvent, StreamError, StreamId, Withholding,
+    is_administration,
 };
 pub use quantities::{longest_latency_ns, longest_time_ns};
 pub use rcsim_devices::WallClock;
@@ -59,8 +60,8 @@ pub use rcsim_node::{StackStore, keys_of, may_change_keys};
 pub use rcsim_process_api::{Binary, Identity, Launcher};
 pub use servers::{Act, RunningBinary, ServerError, ServerOutput, Servers, Transcript, closest_version};
 pub use terminals::{
-    ApplicationsHandle, ApplicationsView, ConnectOutcome, ConnectionStatus, ExternalClient,
-    ExternalClientHandle, ProgramFacts, Tally,
+    ApplicationsHandle, ApplicationsView, ConnectOutcome, ConnectionStatus, ControllerFunction,
+    ExternalClient, ExternalClientHandle, PLATFORM_HOST, ProgramFacts, Tally,
 };
 pub use timeline::only_reads;
 pub use timeline::{FixedTargets, ReplayChange};

@@ -61,7 +61,7 @@ impl Test {
                 saved.into_search(&self.run_calm(calm, body)?.summary, self.backend())
             }
             // The variable may also name a case that `check` has saved.
-            _ if rcsim::internal::has_saved_case() => return self.check_cases(body),
+            _ if rcsim::internal::has_saved_case() => return self.check(body),
             _ => self.plan(case.clone(), body)?,
         };
         let mut runner =

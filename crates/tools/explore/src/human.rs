@@ -284,9 +284,12 @@ impl SweepReport<'_> {
             RunConclusion::Judged(Verdict::Passed | Verdict::Vacuous | Verdict::Unknown) => Style::Doubt,
             _ => Style::Bad,
         };
-        let code = if self.swept.stop == SweepStop::Interrupted { 130 } else { ended.exit_code() };
         let word = self.paint.paint(style, &format!("verdict: {}", ended.word()));
-        (style, format!("{word} (exit code {code}): {}", verdict::sentence(self.swept)))
+        let code = match self.swept.stop {
+            SweepStop::Interrupted => "so far (interrupted, exit code 130)".to_owned(),
+            _ => format!("(exit code {})", ended.exit_code()),
+        };
+        (style, format!("{word} {code}: {}", verdict::sentence(self.swept)))
     }
 
     fn verdict(&self) -> Vec<String> {

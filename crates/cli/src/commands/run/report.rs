@@ -57,7 +57,7 @@ fn print_text(setup: &RunSetup<'_>, result: RunResult) -> Result<(), CommandErro
     let width = terminal.report_width();
     let report = if terminal.level == Some(Interest::Story) && !is_about_program_only(setup, &summary) {
         let heading = header::heading(scenario, options.seed, about.binaries.is_empty());
-        Brief { run: &summary, about: &about, heading: &heading }.text(width, &Ansi)
+        Brief { run: &summary, about: &about, heading: &heading, is_of_test: false }.text(width, &Ansi)
     } else {
         human_within(&summary, &about, terminal.level, width, &Ansi)
     };

@@ -10,6 +10,9 @@ use rcsim_scenario::{
 use super::{Course, Dice, Family, Fault, Kind, RandomAction, SHORTEST_MS, shards_and_ranks};
 use crate::strategies::fault_list::BEGIN_MS;
 
+/// After a failover, a controller has this long to repair the cluster before the next node fails, in ms.
+const REPAIR_MS: u64 = 10_000;
+
 /// What a strategy makes of each drawn action.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::strategies) enum Scene {
@@ -21,6 +24,8 @@ pub(in crate::strategies) enum Scene {
     FaultAtElection,
     /// One of the races that the safeguards of an election exist for.
     Contest,
+    /// A node has the drawn fault, and perhaps a controller has one meanwhile.
+    Container,
 }
 
 /// The moment of an election at which a fault begins.
@@ -74,8 +79,12 @@ pub(in crate::strategies) fn play_scenes(
             Scene::Isolation => stage.isolation(),
             Scene::FaultAtElection => stage.fault_at_election(),
             Scene::Contest => stage.contest(shards, ranks),
+            Scene::Container => stage.container(ranks, &scenario.controller_hosts()),
         }
         end_ms = stage.faults.iter().map(Fault::end_ms).fold(end_ms, u64::max);
+        if scene == Scene::Container {
+            end_ms += stage.timing.failover_ms() + REPAIR_MS;
+        }
         played.append(&mut stage.faults);
     }
     played
@@ -118,6 +127,22 @@ impl Stage {
             nodes: vec![(self.shard, 0)],
             ..self.drawn.clone()
         });
+    }
+
+    fn container(&mut self, ranks: usize, controllers: &[String]) {
+        let length_ms = self.timing.length_ms(&mut |low, high| self.dice.between(low, high));
+        let rank = if self.dice.below(3) == 0 { self.rank.min(ranks - 1) } else { 0 };
+        let Fault { kind, simplest_kind, .. } = self.drawn;
+        self.add(kind, rank, length_ms).simplest_kind = simplest_kind;
+
+        if !controllers.is_empty() && self.dice.below(2) == 0 {
+            let host = controllers[self.dice.below(controllers.len() as u64) as usize].clone();
+            let family = self.dice.pick(&[Family::Crash, Family::Pause, Family::Isolate]);
+            // It is most likely to be in the middle of a repair when the node has just come back.
+            self.now_ms += self.dice.between(0, length_ms + self.timing.timeout_ms);
+            let away_ms = self.timing.length_ms(&mut |low, high| self.dice.between(low, high));
+            self.add_to_master(family, away_ms).host = Some(host);
+        }
     }
 
     fn contest(&mut self, shards: usize, ranks: usize) {

@@ -87,6 +87,8 @@ pub enum HostRequest {
     KillServer(u16),
     /// The state of the program that the timeline entry with this id starts.
     FindProgram(String),
+    /// Give the file with this name in the data folder of the program's node this text, or remove it.
+    ChangeFile(String, Option<String>),
 }
 
 /// The state of a process after a [`HostRequest`].

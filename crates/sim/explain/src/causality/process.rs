@@ -80,7 +80,9 @@ fn exited(why: ExitCause, past: &Past<'_>) -> Vec<usize> {
             last(|event| matches!(event, Event::ShutdownWaits | Event::ProbeFailed { restarts: true, .. }))
                 .max(past.struck())
         }
-        ExitCause::WaitInTransaction | ExitCause::DebugCommand => past.command_here(),
+        ExitCause::WaitInTransaction | ExitCause::DebugCommand | ExitCause::StartScript => {
+            past.command_here()
+        }
         // The cause is unknown; the node's last event shows the state in which it died.
         ExitCause::Assertion | ExitCause::Signal | ExitCause::Watchdog | ExitCause::ErrorStatus => {
             last(|_| true)

@@ -382,7 +382,7 @@ declare! {
         "fault-ended" FaultEnded {
             fault: u32 = "Its number in the fault ledger.",
         },
-        /// A script or redis-cli call from the timeline sent a command.
+        /// A script or redis-cli call from the timeline sent a command, or a controller sent this node one that can change it.
         "program-asked" ProgramAsked {
             fault: u32 = "The number of its entry in the fault ledger.",
         },

@@ -22,6 +22,8 @@ pub struct TestedHarm {
     /// Other factors that are enough for the harm with the run's own seed. It is empty if there are none, or if the budget
     /// ended before they were found.
     pub second_way: Vec<Factor>,
+    /// The commands of controllers without which the run does not have it, in order of time.
+    pub commands: Vec<NeededCommand>,
     /// The replicas that the experiments made masters beforehand, because they had become masters in the run.
     pub masters: Vec<Place>,
     /// A seed with which these factors alone have the harm.
@@ -95,6 +97,17 @@ pub struct Executed {
     pub fault: usize,
     /// The index among its executions.
     pub round: usize,
+}
+
+/// Interventions of one kind that a controller has made in a row, and that a harm needs.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct NeededCommand {
+    /// The index of the controller's entry in [`Summary::faults`](crate::Summary::faults).
+    pub fault: usize,
+    /// Their indexes among its interventions.
+    pub interventions: Vec<usize>,
+    /// Of the other seeds that have the harm, how many were run without them, and how many of those still have it.
+    pub odds_without: Odds,
 }
 
 /// A part of a cause.

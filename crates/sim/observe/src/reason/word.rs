@@ -230,6 +230,7 @@ words! {
         Signal = "signal",
         Watchdog = "watchdog",
         DebugCommand = "debug-command",
+        StartScript = "start-script",
         ErrorStatus = "error-status",
         DeletionWhilePaused = "deletion-while-paused",
         ImportIntoUsedSlot = "import-into-used-slot",

@@ -197,7 +197,7 @@ fn without_repetitions(mut steps: Vec<Record>, run: &Summary) -> Vec<Record> {
         Event::Pfail { subject } => suspected.insert(subject),
         Event::Fail { subject, .. } => failed.insert(subject),
         Event::FailReceived { .. } => false,
-        Event::KeysChanged { .. } | Event::NodeRemoved { .. } => true,
+        Event::KeysChanged { .. } | Event::NodeRemoved { .. } | Event::ProgramAsked { .. } => true,
         _ if sentence(&record.event, &run.names, &run.faults).interest > Interest::Story => false,
         Event::VoteDenied { .. } | Event::CannotFailover { .. } => {
             refusals.insert((record.place, record.event.reason()))
@@ -209,7 +209,7 @@ fn without_repetitions(mut steps: Vec<Record>, run: &Summary) -> Vec<Record> {
 
 fn weight(event: &Event) -> Weight {
     match event {
-        Event::FaultStarted { .. } | Event::Promoted { .. } => Weight::Frame,
+        Event::FaultStarted { .. } | Event::ProgramAsked { .. } | Event::Promoted { .. } => Weight::Frame,
         Event::Started { .. }
         | Event::Exited { .. }
         | Event::Fail { .. }

@@ -49,7 +49,7 @@ pub(super) fn process(event: &Event, names: &Names, faults: &[FaultLedger]) -> S
         Event::ClockJumped { by_ms } => say(Rest, Story, "sees", format!("its clock jump by {by_ms} ms"), ""),
         Event::FaultStarted { fault } => fault::started(faults.get(*fault as usize), *fault, names),
         Event::FaultEnded { fault } => fault::ended(faults.get(*fault as usize), *fault, names),
-        Event::ProgramAsked { fault } => fault::asked(faults.get(*fault as usize), *fault),
+        Event::ProgramAsked { fault } => fault::asked(faults.get(*fault as usize), *fault, names),
         Event::ProgramEnded { fault, status } => fault::exited(faults.get(*fault as usize), *fault, *status),
         Event::Healed => say(Up, Story, "", "all network faults end", ""),
         Event::InvalidReply { client, excerpt } => {

@@ -34,7 +34,8 @@ pub(crate) fn known_weaknesses(run: &Summary) -> Vec<String> {
 
 /// The same for some of the findings.
 pub(super) fn weaknesses_among(run: &Summary, is_meant: &dyn Fn(&Finding) -> bool) -> Vec<String> {
-    let findings = || run.findings.iter().filter(|finding| is_meant(finding));
+    let findings =
+        || run.findings.iter().filter(|finding| is_meant(finding) && !follows_controller(run, finding));
     let names = distinct(findings().filter_map(|finding| finding.known_as));
     let clause = |name: &str| {
         let effects = effects(run, findings().filter(|finding| finding.known_as == Some(name)));
@@ -45,6 +46,25 @@ pub(super) fn weaknesses_among(run: &Summary, is_meant: &dyn Fn(&Finding) -> boo
         "more known weakness occurred",
         "more known weaknesses occurred",
     )
+}
+
+/// The lasting effects that look like known weaknesses, but that a controller's command has begun.
+pub(super) fn after_controllers(run: &Summary) -> Option<String> {
+    let effects = effects(run, run.findings.iter().filter(|it| follows_controller(run, it)));
+    (!effects.is_empty())
+        .then(|| format!("{}, after a command of the controller", enumerated(&effects, "and")))
+}
+
+/// Whether a lasting effect only looks like a known weakness. Either experiments have shown that the run fails by a controller's
+/// command, or the event by which the weakness was recognised came soon after one.
+pub(super) fn follows_controller(run: &Summary, finding: &Finding) -> bool {
+    const SOON_NS: u64 = 15_000_000_000;
+    let Some(cause) = finding.attribution.as_ref().map(|it| &it.cause) else { return false };
+    let mut commands = run.faults.iter().flat_map(|it| &it.interventions).filter(|it| it.node.is_some());
+    let is_shown = run.impact.causes.iter().any(|harm| !harm.commands.is_empty());
+    finding.known_as.is_some()
+        && finding.facts.is_lasting
+        && (is_shown || commands.any(|it| (it.at_ns..it.at_ns + SOON_NS).contains(&cause.at_ns)))
 }
 
 fn effects<'a>(run: &Summary, findings: impl Iterator<Item = &'a Finding>) -> Vec<String> {

@@ -15,6 +15,8 @@ pub(super) enum Change {
     Promote(Place),
     /// The suspect with this index is left out.
     Omit(usize),
+    /// Commands of a controller are withheld. Such an experiment leaves no copies.
+    Withhold,
 }
 
 /// All that decides the course of an experiment.

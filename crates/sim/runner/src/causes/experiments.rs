@@ -6,7 +6,7 @@ use rcsim_observe::impact::Executed;
 use rcsim_observe::{Place, Summary};
 use rcsim_protocol::{RuleSet, SharedSort};
 use rcsim_scenario::{Action, FailoverOption, RunEnd, Scenario, Span, Target};
-use rcsim_world::{FixedTargets, ReplayChange};
+use rcsim_world::{FixedTargets, ReplayChange, Withholding};
 
 use super::FinishedRun;
 use super::checkpoints::{Change, Checkpoints, Course};
@@ -41,6 +41,8 @@ pub(super) struct Experiments<'a> {
     roles: Roles,
     /// Whether an experiment first promotes the replicas that were masters in the user's run.
     pub(super) sets_roles: bool,
+    /// The commands that the present experiment withholds.
+    withholding: Option<Withholding>,
     checkpoints: Checkpoints,
     runs_left: u64,
     events_left: u64,
@@ -68,6 +70,7 @@ impl<'a> Experiments<'a> {
             suspects,
             roles: Roles::of(&plan, run),
             sets_roles: true,
+            withholding: None,
             plan,
             targets: Arc::new(targets),
             checkpoints: Checkpoints::default(),
@@ -125,6 +128,10 @@ impl<'a> Experiments<'a> {
         let copy = self.checkpoints.latest(&course, last_ns);
         let Some((from_ns, mut run)) = copy.or_else(|| self.start(&course)) else { return Ok(None) };
 
+        // A controller also acts while the run waits for the recovery.
+        if let Some(withholding) = self.withholding.as_ref().filter(|it| it.period.start > last_ns) {
+            run.world_mut().withhold(withholding.clone());
+        }
         let handled = run.engine().handled();
         let affordable = handled.saturating_add(self.events_left);
         let limit = affordable.min(2 * self.original.summary.events + SPARE_EVENTS);
@@ -142,6 +149,20 @@ impl<'a> Experiments<'a> {
         Ok(summary)
     }
 
+    /// Like [`Experiments::run`], without some commands of a controller.
+    pub(super) fn run_withholding(
+        &mut self,
+        withholding: &Withholding,
+        kept: &[usize],
+        seed: u64,
+        end_ns: Option<u64>,
+    ) -> Result<Option<Summary>, OutOfBudget> {
+        self.withholding = Some(withholding.clone());
+        let result = self.run(kept, seed, end_ns);
+        self.withholding = None;
+        result
+    }
+
     fn course(&self, kept: &[usize], seed: u64) -> Course {
         let is_omitted =
             |index: &usize| kept.binary_search(index).is_err() && self.suspects[*index].safeguard.is_none();
@@ -149,6 +170,7 @@ impl<'a> Experiments<'a> {
         let mut changes = Vec::from_iter(omitted.map(|it| (self.suspects[it].earliest_ns, Change::Omit(it))));
         let times = (0..).map(|number| self.promotions_ns(kept) + number * FAILOVER_NS);
         changes.extend(times.zip(self.masters(kept).into_iter().map(Change::Promote)));
+        changes.extend(self.withholding.iter().map(|it| (it.period.start, Change::Withhold)));
         changes.shared_sort_by_key(|(at_ns, _)| *at_ns);
         Course { seed, without: kept.iter().filter_map(|it| self.suspects[*it].safeguard).collect(), changes }
     }
@@ -174,8 +196,8 @@ impl<'a> Experiments<'a> {
     }
 
     fn save(&mut self, course: &Course, at_ns: u64, run: &JudgedRun) {
-        // A real process is copied by running it again, which saves nothing.
-        if self.original.servers.is_empty() && !self.plan.runs_programs() {
+        // A real process is copied by running it again, which saves nothing. No later experiment withholds the same.
+        if self.original.servers.is_empty() && !self.plan.runs_programs() && self.withholding.is_none() {
             self.checkpoints.save(course, at_ns, run, self.original.summary.nodes.len());
         }
     }
@@ -211,6 +233,9 @@ impl<'a> Experiments<'a> {
                 Some(Change::Omit(index)) => {
                     let omission = ReplayChange::Omit(&self.suspects[index].steps);
                     run.act(|world, schedule| world.change_replay(omission, schedule));
+                }
+                Some(Change::Withhold) => {
+                    self.withholding.iter().for_each(|it| run.world_mut().withhold(it.clone()));
                 }
                 Some(Change::Promote(place)) => {
                     let who = Target::Node(self.original.summary.names.place(place));

@@ -105,7 +105,10 @@ pub fn harms_of_finding(run: FinishedRun<'_>, finding: &Finding) -> Vec<Harm> {
 /// Whether an expectation only limits something bad, so that no fault and no action can be needed to meet it.
 fn is_only_a_limit(expected: &Expectation) -> bool {
     match expected {
-        Expectation::Never { .. } | Expectation::Availability { .. } | Expectation::Answered { .. } => true,
+        Expectation::Never { .. }
+        | Expectation::Availability { .. }
+        | Expectation::Answered { .. }
+        | Expectation::ServedAgain { .. } => true,
         Expectation::Event { count, .. }
         | Expectation::Seen { count, .. }
         | Expectation::StaleReads { count, .. }
@@ -140,7 +143,12 @@ fn counted_until_ns(run: FinishedRun<'_>, finding: &Finding) -> u64 {
     let is_of_whole_run = finding.facts.expectation.as_ref().is_some_and(|it| it.check.is_none());
     let is_limit = expectation_of_finding(run.scenario, finding).is_some_and(|it| {
         it.events().is_some()
-            || matches!(it, Expectation::LongestOutage { .. } | Expectation::TimeDown { .. })
+            || matches!(
+                it,
+                Expectation::LongestOutage { .. }
+                    | Expectation::TimeDown { .. }
+                    | Expectation::ServedAgain { .. }
+            )
     });
     if is_of_whole_run && is_limit { run.summary.sim_ns } else { finding.at_ns }
 }

@@ -83,6 +83,7 @@ impl Harm {
             outcome: SearchOutcome::NotTried,
             factors: Vec::new(),
             second_way: Vec::new(),
+            commands: Vec::new(),
             masters: Vec::new(),
             seed,
             story: Vec::new(),

@@ -4,6 +4,7 @@
 //! that has nothing to do with it. Delta debugging with one seed therefore only narrows the suspects down, and other
 //! seeds decide which of them are needed.
 
+mod commands;
 mod premise;
 mod result;
 
@@ -11,7 +12,8 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use rcsim_observe::Summary;
-use rcsim_observe::impact::{Odds, SearchOutcome, TestedHarm};
+use rcsim_observe::impact::{NeededCommand, Odds, SearchOutcome, TestedHarm};
+use rcsim_world::Withholding;
 
 use super::experiments::{Experiments, OutOfBudget};
 use super::harm::Harm;
@@ -52,6 +54,8 @@ struct Search<'s, 'a> {
     /// The suspects among `kept` that only give the nodes the roles which they had in the user's run.
     role_changes: Vec<usize>,
     second_way: Vec<usize>,
+    /// The commands of controllers that the harm needs, each with the experiment that has shown it.
+    commands: Vec<(NeededCommand, Withholding)>,
     seed: u64,
     witness: Rc<[Sighting]>,
     has_restarted: bool,
@@ -84,11 +88,14 @@ pub(super) fn cause_of(harm: &Harm, experiments: &mut Experiments<'_>) -> Tested
         defeated: Vec::new(),
         role_changes: Vec::new(),
         second_way: Vec::new(),
+        commands: Vec::new(),
         seed: run.seed,
         witness: Rc::default(),
         has_restarted: false,
     };
     let outcome = search.run().unwrap_or(SearchOutcome::OutOfBudget);
+    // The commands are known even if the budget ends here.
+    _ = search.confirm_commands();
     search.result(outcome)
 }
 
@@ -97,6 +104,7 @@ impl Search<'_, '_> {
         if !self.adopt(self.all.clone(), self.seed)? {
             return Ok(SearchOutcome::NotRepeated);
         }
+        self.find_commands()?;
         if self.harm.is_met.is_some() && self.trial(&[], self.seed)?.has_harm && !self.keep_premises()? {
             return Ok(SearchOutcome::NeverMet);
         }

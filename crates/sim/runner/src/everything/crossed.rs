@@ -222,7 +222,9 @@ fn add_fault(script: &mut Script<'_, '_>, victim: &str) {
     };
     // The faults that silence a node change the most, and a power loss also shows what a procedure has left unsynced.
     let silencing = [NemesisFault::PowerOff, NemesisFault::Crash, NemesisFault::Stop, NemesisFault::Pause];
-    let kinds = Vec::from_iter(NemesisFault::ALL.iter().map(|(kind, _)| *kind).chain(silencing));
+    // The steps of a procedure name their nodes by address.
+    let in_place = NemesisFault::ALL.iter().map(|(kind, _)| *kind).filter(|kind| !kind.moves_node());
+    let kinds = Vec::from_iter(in_place.chain(silencing));
     let kind = script.dice.pick(&kinds);
     let victims = Vec::from_iter(nodes.iter().position(|node| node == victim));
     if let Some(fault) = generator.generate(kind, &victims, ms(length_ms), script.dice.choices()) {

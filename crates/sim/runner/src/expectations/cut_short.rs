@@ -18,6 +18,7 @@ pub(super) fn may_still_hold(spec: &Expectation, miss: Miss, number: u64) -> boo
         Expectation::LongestOutage { limits, .. } | Expectation::TimeDown { limits, .. } => {
             limits.0.at_least.is_some_and(|least| number < least.as_nanos())
         }
+        Expectation::ServedAgain { .. } => false,
         Expectation::Linearizable(wanted) => !wanted,
         Expectation::Finding(_)
         | Expectation::Availability { .. }

@@ -3,7 +3,8 @@
 use rcsim_check::OperationLog;
 use rcsim_observe::impact::DataLoss;
 use rcsim_observe::impact::Requests;
-use rcsim_observe::{Examined, ExpectationPosition, LastingOutage, Loss, Subject};
+use rcsim_observe::{ClientFailure, Examined, ExpectationPosition, LastingOutage, Loss, Subject};
+use rcsim_protocol::phrases::rounded;
 use rcsim_protocol::{SLOT_COUNT, SharedSort};
 use rcsim_scenario::{Count, Expectation, FaultTimes, State};
 use rcsim_world::World;
@@ -14,7 +15,7 @@ use super::outages::OutageLimit;
 use super::state_log::{StateLog, absences_of_service, unserved_at};
 use super::time_limit::{Course, TimeLimits, Timeliness};
 use super::{Miss, RunEnd, Tally, TrackedExpectation};
-use super::{instant, order, readable, sentence, unobservable};
+use super::{instant, order, readable, sentence, served_again, unobservable};
 
 /// The result of an expectation, before its evidence is added.
 #[derive(Clone, Debug)]
@@ -36,6 +37,7 @@ impl Answer {
 /// What the clients have done, up to a check or in the whole run.
 pub(super) struct ClientFacts<'a> {
     pub(super) world: &'a World,
+    pub(super) failures: &'a dyn Fn() -> Vec<ClientFailure>,
     pub(super) operations: &'a OperationLog,
     /// Its losses must have been counted.
     pub(super) ledger: &'a rcsim_check::WriteLedger,
@@ -115,9 +117,9 @@ impl TrackedExpectation {
             Expectation::StaleReads { .. } => {
                 (Subject::Reads, "no answered read could have been stale; add clients that write and read")
             }
-            Expectation::Answered { .. } | Expectation::Availability { .. } => {
-                (Subject::Requests, "no request was due; add a client")
-            }
+            Expectation::Answered { .. }
+            | Expectation::Availability { .. }
+            | Expectation::ServedAgain { .. } => (Subject::Requests, "no request was due; add a client"),
             Expectation::Linearizable(_) => (Subject::Keys, "no key could be checked"),
             Expectation::LongestOutage { .. } | Expectation::TimeDown { .. } => {
                 (Subject::Slots, "no slot was ever served")
@@ -168,11 +170,44 @@ impl TrackedExpectation {
                 let tally = requests(client);
                 (tally, share(tally, *at_least))
             }
+            Expectation::ServedAgain { client, within } => {
+                self.subjects = requests(client).out_of;
+                return self.judge_troubles(client.clone().as_deref(), within.as_nanos(), facts);
+            }
             _ => return,
         };
         self.tally = tally;
         self.subjects = tally.out_of.max(tally.number);
         self.answer = Some(Answer::of(Miss::Broken, result));
+    }
+
+    fn judge_troubles(&mut self, client: Option<&str>, within_ns: u64, facts: &ClientFacts<'_>) {
+        let scenario = facts.world.scenario();
+        let failures = (facts.failures)();
+        let troubles = served_again::troubles(scenario, client, facts.operations, &failures);
+        // After the clients have stopped, the absence of errors shows nothing.
+        let watched_ns = facts.operations.since(0).next_back().map_or(0, |it| it.ended_ns);
+        let is_open = self.checked_ns.is_none() && troubles.iter().any(|it| it.over_ns > watched_ns);
+        let Some(longest) = troubles.iter().max_by_key(|it| it.length_ns()) else {
+            self.answer = Some(Answer::Held("no request failed".to_owned()));
+            return;
+        };
+
+        self.tally = Tally::of(longest.length_ns());
+        let name = &scenario.clients[longest.client as usize].name;
+        let length = rounded(longest.length_ns());
+        let seen =
+            format!("requests of {name} failed or hung for {length}, from {}", rounded(longest.period.start));
+        self.answer = Some(if longest.length_ns() > within_ns {
+            self.exceeded_ns = Some(longest.period.start + within_ns);
+            Answer::Missed(Miss::Broken, seen)
+        } else if is_open {
+            Answer::CutShort(
+                "the clients stopped before it was certain that their errors had ended".to_owned(),
+            )
+        } else {
+            Answer::Held(seen)
+        });
     }
 
     /// Evaluates an expectation about linearizability.
@@ -191,6 +226,7 @@ impl TrackedExpectation {
             let data_losses = &end.impact.data_losses;
             self.count_operations(&ClientFacts {
                 world,
+                failures: &|| end.client_failures.to_vec(),
                 operations,
                 ledger,
                 data_losses,

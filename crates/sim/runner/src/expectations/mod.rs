@@ -9,6 +9,7 @@
 //! | `time_limit` | `eventually`: a state must be reached within a time limit, and then last |
 //! | `state_log`, `changes` | the periods in which a state held, and the faults and changes after which it need not |
 //! | `outages` | `longest-outage` and `time-down` |
+//! | `served_again` | the periods in which a client is not served |
 //! | `instant` | expectations that can be evaluated immediately: states, owners, roles |
 //! | `events`, `counts` | count events, operations and lost writes |
 //! | `miss` | the ways in which an expectation can be missed, and the resulting verdict |
@@ -41,6 +42,7 @@ mod programs;
 mod reply;
 mod results;
 mod sentence;
+pub(crate) mod served_again;
 mod shortfall;
 mod state_log;
 mod time_limit;
@@ -303,6 +305,7 @@ impl Expectations {
             let requests = |client| answered(client, operations, &world.client_failures(now_ns));
             item.count_operations(&ClientFacts {
                 world,
+                failures: &|| world.client_failures(now_ns),
                 operations,
                 ledger,
                 data_losses,
@@ -418,6 +421,8 @@ pub(crate) struct RunEnd<'a> {
     pub(crate) findings: &'a [Finding],
     pub(crate) operations: &'a OperationLog,
     pub(crate) clients: &'a [ClientSpec],
+    /// Those up to the time at which the clients stopped.
+    pub(crate) client_failures: &'a [rcsim_observe::ClientFailure],
     pub(crate) ledger: &'a WriteLedger,
     pub(crate) consistency: Option<&'a Consistency>,
     pub(crate) faults: &'a [FaultLedger],

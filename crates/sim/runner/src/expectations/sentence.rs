@@ -39,6 +39,9 @@ pub(super) fn of(spec: &Expectation) -> String {
             let client = whose(client.as_deref());
             format!("at least {at_least} of the operations of {client} are answered")
         }
+        Expectation::ServedAgain { client, within } => {
+            format!("{} is served again within {within}", client.as_deref().unwrap_or("each client"))
+        }
         Expectation::LongestOutage { .. } | Expectation::TimeDown { .. } => {
             let limit = OutageLimit::of(spec).expect("it is about outages");
             format!("{} is {}", limit.subject(), limit.range())

@@ -80,6 +80,9 @@ fn of_any_time(item: &TrackedExpectation, seen: &str) -> Shortfall {
         Expectation::Availability { client, at_least } => {
             availability(item.tally, client.as_deref(), *at_least)
         }
+        Expectation::ServedAgain { within, .. } => {
+            Shortfall { size: number, ..plain(seen.to_owned(), format!("the scenario allows {within}")) }
+        }
         Expectation::Finding(id) => plain(format!("{id} did not occur"), expects),
         Expectation::Now { .. } | Expectation::Owner { .. } | Expectation::Role { .. }
             if item.checked_ns.is_none() =>

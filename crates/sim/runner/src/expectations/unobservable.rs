@@ -16,6 +16,7 @@ pub(super) fn obstacle_to_expectation(spec: &Expectation, seen: u64, end: &RunEn
         Expectation::LostAcknowledgedWrites(_) => end.obstacle(WriteLedger::NEEDS, None),
         Expectation::Answered { .. }
         | Expectation::Availability { .. }
+        | Expectation::ServedAgain { .. }
         | Expectation::StaleReads { .. }
         | Expectation::Linearizable(_)
             if end.clients.is_empty() && !end.applications.is_empty() =>
@@ -45,6 +46,7 @@ pub(super) fn obstacle_to_expectation(spec: &Expectation, seen: u64, end: &RunEn
         Expectation::Finding(_)
         | Expectation::Answered { .. }
         | Expectation::Availability { .. }
+        | Expectation::ServedAgain { .. }
         | Expectation::Linearizable(_) => None,
     }
 }

@@ -84,8 +84,8 @@ impl Collected {
         let Collected { expectations, client_failures, failovers, records, mut operations } = self;
         let now_ns = engine.now().0;
         let world = engine.world();
-        let mut end = FinalState::of(world, now_ns, options, &operations, judge);
         let client_failures = client_failures.unwrap_or_else(|| world.client_failures(now_ns));
+        let mut end = FinalState::of(world, now_ns, options, &operations, &client_failures, judge);
         let failovers = failovers.finish(world);
         let measured = end.results(&operations, &client_failures, &failovers);
         let impact = meter.measure(&measured, judge, world, now_ns);
@@ -114,7 +114,7 @@ impl Collected {
             programs: world.programs().to_vec(),
             clients: totals(&operations, &client_failures, &end.losses, &end.stale, &end.ending),
             availability: availability(&world.names().clients, &operations, &client_failures),
-            client_failures,
+            client_failures: client_failures.clone(),
             losses: end.losses,
             late_writes: end.late_writes,
             ending: end.ending,
@@ -148,6 +148,7 @@ struct FinalState<'a> {
     world: &'a World,
     now_ns: u64,
     options: &'a Options,
+    client_failures: &'a [ClientFailure],
     /// The violations of invariants.
     findings: Vec<Finding>,
     losses: Vec<Loss>,
@@ -169,6 +170,7 @@ impl<'a> FinalState<'a> {
         now_ns: u64,
         options: &'a Options,
         operations: &OperationLog,
+        client_failures: &'a [ClientFailure],
         judge: &mut Judge,
     ) -> FinalState<'a> {
         world.assert_bookkeeping();
@@ -193,12 +195,14 @@ impl<'a> FinalState<'a> {
         let unfinished = world.unfinished_operations(now_ns);
         let consistency = (options.history || expects_linearizability(scenario))
             .then(|| history::judge(operations, &unfinished, &stale, evictions));
-        let tallies = world.applications().tallies(now_ns);
+        let mut tallies = world.applications().tallies(now_ns);
         let applications = applications::describe(world, &tallies, &faults, &losses);
+        applications::forget_polls(&mut tallies, &applications, world);
         FinalState {
             world,
             now_ns,
             options,
+            client_failures,
             findings,
             losses,
             late_writes,
@@ -266,6 +270,7 @@ impl<'a> FinalState<'a> {
             findings: &self.findings,
             operations,
             clients: &scenario.clients,
+            client_failures: self.client_failures,
             ledger: judge.ledger(),
             consistency: self.consistency.as_ref(),
             faults: &self.faults,

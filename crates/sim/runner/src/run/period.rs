@@ -1,10 +1,11 @@
 //! Continues a scenario after its `until`, until it has run as written: each fault lasts for its whole `for`, rollouts
 //! finish, and the clients see the end of the last outage.
 
-use rcsim_scenario::{FaultTimes, StepKind, When};
+use rcsim_scenario::{Expectation, FaultTimes, StepKind, When};
 use rcsim_world::World;
 
 use super::{Abort, Driver, LONGEST_RECOVERY_NS, SECOND_NS};
+use crate::expectations::served_again::troubles;
 use crate::judged_run::JudgedRun;
 use crate::verdict::CLIENT_GRACE_NS;
 
@@ -12,6 +13,8 @@ use crate::verdict::CLIENT_GRACE_NS;
 const LONGEST_ROLLOUT_STEP_NS: u64 = 300 * SECOND_NS;
 /// An outage that outlasts so many failovers is not going to end by one.
 const FAILOVERS_TO_WAIT: u64 = 2;
+/// The errors of a client are followed for so many times the limit of `served-again`.
+const LIMITS_TO_WAIT: u64 = 4;
 
 impl Driver<'_> {
     pub(super) fn extend_period(&mut self) -> Result<(), Abort> {
@@ -44,6 +47,32 @@ impl Driver<'_> {
         self.advance_while(last_ns.saturating_add(failover_ns.saturating_mul(FAILOVERS_TO_WAIT)), is_down)?;
         if is_down(&self.run) { Ok(()) } else { self.advance(self.run.now_ns() + CLIENT_GRACE_NS) }
     }
+
+    /// Keeps the clients running until each `served-again` is met or missed.
+    pub(super) fn await_served_clients(&mut self) -> Result<(), Abort> {
+        while let Some(due_ns) = end_of_troubles(&self.run).filter(|due_ns| *due_ns > self.run.now_ns()) {
+            self.advance(due_ns)?;
+        }
+        Ok(())
+    }
+}
+
+/// When the troubles that are still within their limits will be over, in ns, unless further requests fail.
+fn end_of_troubles(run: &JudgedRun) -> Option<u64> {
+    let scenario = run.world().scenario();
+    let end_for = |expected: &Expectation| {
+        let Expectation::ServedAgain { within, client } = expected else { return None };
+        let failures = run.world().client_failures(run.now_ns());
+        let all = troubles(scenario, client.as_deref(), run.operation_log(), &failures);
+        // A period that is too long is followed a little further, so that the report can say how bad it is.
+        let most_ns = within.as_nanos().saturating_mul(LIMITS_TO_WAIT);
+        let is_decided = all.iter().any(|it| it.length_ns() > most_ns);
+        // Only a request after that time shows that the client has been watched for so long.
+        let interval_ns = |client: u32| scenario.clients[client as usize].rate.interval().as_nanos();
+        let ends = all.iter().map(|it| it.over_ns.saturating_add(SECOND_NS + 5 * interval_ns(it.client)));
+        if is_decided { None } else { ends.max() }
+    };
+    scenario.expect.iter().filter_map(end_for).max()
 }
 
 /// Whether a rollout has not reached its end. An optional one may never begin.

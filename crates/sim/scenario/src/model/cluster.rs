@@ -7,7 +7,7 @@ use std::net::IpAddr;
 
 use rcsim_protocol::{Gather, RuleSet, SLOT_COUNT, Version};
 
-use super::{LivenessProbe, Ppm, Shift, Span, Zones};
+use super::{LivenessProbe, Ppm, Script, Shift, Span, Zones};
 use crate::keys::{completed, object, optional, required, with_default, words};
 use crate::table::{KeyRule, NAME, ValueKind};
 
@@ -47,6 +47,9 @@ object! {
         pub without: RuleSet = with_default("without", "[]", r#"["one-vote-per-epoch"]"#),
         /// A check that restarts the nodes that keep failing it.
         pub liveness_probe: Option<LivenessProbe> = optional("liveness-probe", r#"{ "every": "5s" }"#),
+        /// A shell script that [runs before each start](../guides/test-a-controller.md#a-script-before-each-start) of a node, on its
+        /// machine and with its files in /data. The server starts when the script has exited with 0.
+        pub before_start: Option<Script> = optional("before-start", r#""grep -q myself,master nodes.conf && sleep 20; true""#),
         /// Overrides for single nodes.
         pub nodes: Vec<NodeOverride> = with_default("nodes", "[]", r#"[ { "name": "n4", "clock": { "offset": "-2s" } } ]"#),
     } keys {

@@ -93,6 +93,14 @@ variants! {
             /// Only this client's operations count; by default those of all clients.
             client: Option<String> = optional("client", r#""c1""#).of(CLIENT_NAME),
         },
+        /// After its requests begin to fail, or to take more than a second, a client must be served again within this time.
+        /// Such requests count as one period unless 10 s without any lie between them. The clients run until that is decided.
+        ServedAgain {
+            /// The longest period.
+            within: Span = required("served-again", r#""20s""#),
+            /// Only this client counts; by default each of them.
+            client: Option<String> = optional("client", r#""c1""#).of(CLIENT_NAME),
+        },
         /// The length of the longest period in which some slot is down. With `at-least`, the scenario expects an outage,
         /// which may then last to the end of the run.
         LongestOutage {

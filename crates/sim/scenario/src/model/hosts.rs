@@ -10,8 +10,10 @@ impl Scenario {
         }
     }
 
-    /// Whether its timeline has an `exec`.
+    /// Whether its timeline runs a program of the machine.
     pub fn runs_programs(&self) -> bool {
-        self.timeline.iter().any(|entry| entry.action.kind() == ActionKind::Exec)
+        self.timeline
+            .iter()
+            .any(|entry| entry.action.kind() == ActionKind::Exec && self.controller_of(entry).is_none())
     }
 }

@@ -7,7 +7,7 @@ use crate::json::Json;
 use crate::keys::{KeyValue, object, optional, required, with_default, words};
 use crate::read::Reading;
 use crate::source::TreeNode;
-use crate::table::{Key, Need, ObjectSpec, ValueKind};
+use crate::table::{Key, NODES_AND_APPLICATIONS, Need, ObjectSpec, ValueKind};
 
 object! {
     /// Random faults. `rcsim plan FILE --seed N` prints those of one seed as a timeline.
@@ -34,8 +34,9 @@ object! {
         /// The server versions to pick from, for each node at the start and whenever a fault ends its process. By
         /// default the nodes keep those from `cluster`.
         pub versions: Vec<Version> = with_default("versions", "[]", r#"["valkey-8.1", "valkey-9.1"]"#),
-        /// The nodes or zones that faults may hit; by default all.
-        pub nodes: Option<Target> = optional("nodes", r#"["n1", "n4"]"#),
+        /// The nodes or zones that faults may hit; by default all. The host of a background program in this list is also killed,
+        /// paused or cut off, up to three times.
+        pub nodes: Option<Target> = optional("nodes", r#"["n1", "n4"]"#).of(NODES_AND_APPLICATIONS),
         /// What each fault hits.
         pub unit: FaultUnit = with_default("unit", r#""node""#, r#""zone""#),
     }
@@ -74,6 +75,10 @@ words! {
         Slow = "slow",
         /// SIGTERM, then a restart.
         Stop = "stop",
+        /// `kill -9`, then a restart with its disk at a new address, as when a pod moves.
+        Reschedule = "reschedule",
+        /// `kill -9`, then a restart with an empty disk at a new address. Only a controller brings such a node back into the cluster.
+        Replace = "replace",
     }
 }
 
@@ -94,7 +99,7 @@ impl NemesisFault {
     /// The kind of the action that begins the fault.
     pub const fn action_kind(self) -> ActionKind {
         match self {
-            NemesisFault::Crash => ActionKind::Crash,
+            NemesisFault::Crash | NemesisFault::Reschedule | NemesisFault::Replace => ActionKind::Crash,
             NemesisFault::PowerOff => ActionKind::PowerOff,
             NemesisFault::Pause => ActionKind::Pause,
             NemesisFault::Partition => ActionKind::Partition,
@@ -107,11 +112,21 @@ impl NemesisFault {
         }
     }
 
+    /// Whether the node returns at a new address.
+    pub const fn moves_node(self) -> bool {
+        matches!(self, NemesisFault::Reschedule | NemesisFault::Replace)
+    }
+
     /// Whether a restart follows the fault. A process may exit when its disk fails; a restart does not affect one that
     /// still runs.
     pub const fn needs_restart(self) -> bool {
         match self {
-            NemesisFault::Crash | NemesisFault::PowerOff | NemesisFault::Stop | NemesisFault::Disk => true,
+            NemesisFault::Crash
+            | NemesisFault::PowerOff
+            | NemesisFault::Stop
+            | NemesisFault::Disk
+            | NemesisFault::Reschedule
+            | NemesisFault::Replace => true,
             NemesisFault::Pause
             | NemesisFault::Partition
             | NemesisFault::Cut

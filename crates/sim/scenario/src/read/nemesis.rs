@@ -1,6 +1,7 @@
 //! The nemesis.
 
 use super::Reading;
+use super::restart::members;
 use crate::code;
 use crate::limits::MOST_DRAWS;
 use crate::model::{FaultUnit, MemberRole, Nemesis, Scenario, Span, Target};
@@ -11,7 +12,7 @@ type Keys = [(Option<&'static str>, &'static [&'static str]); 2];
 
 /// The keys that the nemesis `everything` always draws.
 const DRAWN_KEYS: Keys = [
-    (None, &["timeline", "lesson", "log", "until"]),
+    (None, &["lesson", "log", "until"]),
     (
         Some("nemesis"),
         &["from", "to", "gap", "length", "for-timeout", "at-most-at-once", "keep-majority", "nodes", "unit"],
@@ -32,6 +33,7 @@ const CLUSTER_KEYS: Keys = [
             "formed",
             "config-file",
             "liveness-probe",
+            "before-start",
             "nodes",
         ],
     ),
@@ -74,8 +76,12 @@ impl Reading<'_> {
             self.check_draws(node, nemesis);
         }
         if let (Some(target), Some(place)) = (&nemesis.nodes, node.get("nodes")) {
-            let nodes = self.named_nodes(target, place).unwrap_or_default();
-            let mut nodes: Vec<Target> = nodes.into_iter().map(Target::Node).collect();
+            let is_program =
+                |it: &Target| matches!(it, Target::Terminal(name) if self.application_hosts.contains(name));
+            let (programs, others): (Vec<Target>, Vec<Target>) =
+                members(target).iter().cloned().partition(is_program);
+            let nodes = self.named_nodes(&Target::List(others), place, "the nemesis").unwrap_or_default();
+            let mut nodes: Vec<Target> = nodes.into_iter().map(Target::Node).chain(programs).collect();
             nemesis.nodes = if nodes.len() > 1 { Some(Target::List(nodes)) } else { nodes.pop() };
         }
         if let Some(unit) = node.get("unit")
@@ -95,8 +101,11 @@ impl Reading<'_> {
     /// Notes whether the nemesis `everything` gets a cluster, and refuses what it would ignore or cannot search.
     pub(super) fn complete_everything(&mut self, root: &TreeNode, scenario: &mut Scenario) {
         const WEIGHTS: &str = "give \"faults\" weights, as in { \"crash\": 1, \"partition\": 1 }";
-        scenario.states_cluster = present(CLUSTER_KEYS, root).next().is_some();
-        for (key, value) in present(DRAWN_KEYS, root) {
+        let has_only_controllers = !scenario.timeline.is_empty()
+            && scenario.timeline.iter().all(|it| it.controller_host().is_some());
+        scenario.states_cluster = has_only_controllers || present(CLUSTER_KEYS, root).next().is_some();
+        let timeline = if has_only_controllers { None } else { root.get("timeline") };
+        for (key, value) in timeline.map(|it| ("timeline", it)).into_iter().chain(present(DRAWN_KEYS, root)) {
             let message =
                 format!("\"{key}\" cannot be set, because the nemesis \"everything\" draws it for each seed");
             let error = self.diagnostics.error(code::KEYS_EXCLUDE, value.place, message).at(&value.pointer);

@@ -91,12 +91,17 @@ impl Reading<'_> {
             error.help("add a second rollout with \"when\": { \"since\": [\"end-of:rollout-1\"] }");
             return None;
         }
-        let nodes = self.named_nodes(&rollout.nodes, node.get("rollout")?)?;
+        let nodes = self.named_nodes(&rollout.nodes, node.get("rollout")?, "a rollout")?;
         Some(rollout.steps(mark, nodes, &self.members))
     }
 
     /// The nodes of a target that must be known before the run, each once.
-    pub(super) fn named_nodes(&mut self, target: &Target, place: &TreeNode) -> Option<Vec<String>> {
+    pub(super) fn named_nodes(
+        &mut self,
+        target: &Target,
+        place: &TreeNode,
+        user: &str,
+    ) -> Option<Vec<String>> {
         let mut nodes = Vec::new();
         for member in members(target) {
             match member {
@@ -104,7 +109,7 @@ impl Reading<'_> {
                 Target::All => nodes.extend(self.nodes.clone()?),
                 other => {
                     let message = format!(
-                        "\"{other}\" is only resolved during the run, but a rollout needs its nodes in advance"
+                        "\"{other}\" is only resolved during the run, but {user} needs its nodes in advance"
                     );
                     let error = self.diagnostics.error(code::WRONG_TARGET, place.place, message);
                     error

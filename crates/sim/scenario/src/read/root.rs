@@ -98,9 +98,9 @@ impl Reading<'_> {
     fn refuse_hooks(&mut self, root: &TreeNode) {
         let Some(node) = root.get("hooks-of-test") else { return };
         let test = node.text().unwrap_or_default().escape_debug();
-        let message = format!("this case needs the election hooks of the Rust test {test}");
+        let message = format!("this case needs the election hooks or the controller of the Rust test {test}");
         let error = self.diagnostics.error(code::NEEDS_HOOKS, node.place, message).at(&node.pointer);
-        error.help("repeat it with that test, or remove this key to run its faults with the stock election");
+        error.help("repeat it with that test, or remove this key to run its faults without that code");
     }
 
     fn check_one_wait(&mut self, client: &TreeNode) {

@@ -115,6 +115,7 @@ fn expectation() -> impl Strategy<Value = Expectation> {
         (client(), count()).prop_map(|(client, count)| Expectation::Answered { client, count }),
         (client(), count()).prop_map(|(client, count)| Expectation::StaleReads { client, count }),
         any::<bool>().prop_map(Expectation::Linearizable),
+        (client(), span()).prop_map(|(client, within)| Expectation::ServedAgain { client, within }),
         (client(), ratio()).prop_map(|(client, at_least)| Expectation::Availability { client, at_least }),
         (span(), 0..4_u8).prop_map(|(length, form)| {
             let at_least = (form % 2 == 0).then_some(length);
@@ -352,6 +353,7 @@ fn cluster() -> impl Strategy<Value = Cluster> {
         extra,
         zones: Some(rcsim_scenario::Zones::Count(3)),
         liveness_probe: None,
+        before_start: None,
         releases: vec!["valkey-9.2".to_owned()],
         formed: true,
         config_file: if extra == 0 { ConfigFile::Writable } else { ConfigFile::ReadOnly },
@@ -468,6 +470,7 @@ fn scenario() -> impl Strategy<Value = Scenario> {
         states_cluster: false,
         hooks_of_test: None,
         election_hooks: None,
+        controller: None,
         log: vec![LogMoment {
             at: Span::from_secs(1),
             event: "fail".to_owned(),

@@ -201,6 +201,23 @@ impl Faults {
         Ok(())
     }
 
+    /// Executes the orders that controllers have given.
+    pub(crate) fn carry_out_orders(&mut self, cx: &mut FaultContext<'_>) {
+        for entries in std::mem::take(&mut cx.cluster.io.controllers.orders) {
+            // Only a step of the order can have an ID that is taken, and only if the user has chosen that ID.
+            _ = self.append_entries(entries, cx);
+        }
+    }
+
+    /// Boots a starting process, or runs the script that it has to wait for.
+    pub(crate) fn boot(&mut self, place: Place, incarnation: u32, cx: &mut FaultContext<'_>) {
+        let Some(script) = cx.terminals.hold_start(place, incarnation, &mut cx.cluster) else {
+            return cx.cluster.host(place).boot(incarnation);
+        };
+        let id = self.entry_ids(cx.cluster.io).next_id("before-start");
+        self.append_entries(vec![Entry { id, ..script }], cx).expect("the ID is new");
+    }
+
     /// The IDs of the timeline's entries.
     pub(crate) fn entry_ids(&mut self, io: &Io) -> &mut EntryIds {
         self.entry_ids.get_or_insert_with(|| EntryIds::new(&io.plan))

@@ -88,7 +88,7 @@ pub(super) fn restart_targets(
     let change = entry.restart_change.clone();
     for host in select_target_hosts(who, run, cx) {
         if let HostRole::Terminal(terminal) = cx.io.directory.role(host) {
-            let was_killed = terminals[terminal].with_application(cx, |it, _| it.restart()) == Some(true);
+            let was_killed = terminals[terminal].restart(cx);
             cx.ledger.count_effect(run.entry, "processes", was_killed.into());
         }
         let Some(place) = cx.io.directory.place_of(host) else { continue };

@@ -6,6 +6,7 @@ use rcsim_devices::{Delivery, Disk, DiskFaultId, End, What};
 use rcsim_engine::Span;
 use rcsim_node::{Context, LongRunning, Node};
 use rcsim_observe::Event;
+use rcsim_observe::reason::ExitCause;
 use rcsim_protocol::settings::BUS_PORT_DISTANCE;
 use rcsim_protocol::{Command, ReplicationId, Version};
 use rcsim_scenario::{Address, DiskContents, RestartChange, Session};
@@ -268,6 +269,12 @@ impl<'a> HostHandle<'a> {
             None => ModelProcess::boot(&mut self.cx).map(HostProcess::Model),
         };
         *self.process = process.unwrap_or_default();
+    }
+
+    /// Ends a starting process whose script has failed.
+    pub(crate) fn abort_start(&mut self) {
+        self.cx.kill_process();
+        self.record(Event::Exited { why: ExitCause::StartScript });
     }
 
     /// Creates a process that behaves as if it had been running long before time 0. `build` creates its node.

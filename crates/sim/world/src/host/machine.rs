@@ -306,6 +306,16 @@ impl Machine {
         self.disk.install(&self.settings.cluster_config_file, text.into_bytes());
     }
 
+    /// Writes or removes a file for a script. The checkers then expect as little of the disk as of an emptied one.
+    pub(crate) fn change_file(&mut self, name: &str, text: Option<String>) {
+        let before = self.disk.read(name);
+        self.disk_wipes += u32::from(before.is_some() && before != text.as_deref().map(str::as_bytes));
+        match text {
+            Some(text) => self.disk.install(name, text.into_bytes()),
+            None => self.disk.uninstall(name),
+        }
+    }
+
     /// Makes the present nodes.conf durable.
     pub(crate) fn write_back_nodes_conf(&mut self) {
         self.disk.write_back(&self.settings.cluster_config_file);

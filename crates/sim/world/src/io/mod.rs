@@ -11,6 +11,7 @@
 //! | `replies` | batches the replies to a pipeline |
 //! | `inflows` | the bytes that applications have not read, and the replies that wait for room |
 //! | `requests` | records the requests of applications and served clients, and lets entries wait for them |
+//! | `controllers` | the commands and orders of controllers, and those that an experiment withholds |
 //! | `journal`, `coverage` | everything that a run outputs; the number of events of each kind |
 //! | `host_events` | the output for the owners of applications |
 //! | `capture` | encodes messages as the bytes on the wire |
@@ -18,6 +19,7 @@
 
 mod addresses;
 mod capture;
+mod controllers;
 mod coverage;
 mod decoder;
 mod directory;
@@ -51,6 +53,8 @@ use crate::servers::Binaries;
 use addresses::Addresses;
 pub(crate) use addresses::{Ports, ephemeral_port};
 pub(crate) use capture::WireEncoder;
+use controllers::Controllers;
+pub use controllers::Withholding;
 pub(crate) use decoder::{Decoded, Decoder, take_packet};
 use directory::Directory;
 pub(crate) use directory::{HostRole, host_of};
@@ -88,6 +92,7 @@ pub(crate) struct Io {
     pub(crate) inflows: Inflows,
     pub(crate) journal: Journal,
     pub(crate) requests: Requests,
+    pub(crate) controllers: Controllers,
     /// The buffer into which a node writes its effects. All nodes share one buffer, so it stays in the CPU cache.
     pub(crate) effects: Effects,
     reply_batch: ReplyBatch,
@@ -126,6 +131,7 @@ impl Io {
             inflows: Inflows::default(),
             journal: Journal::default(),
             requests: Requests::default(),
+            controllers: Controllers::default(),
             effects: Effects::new(),
             reply_batch: ReplyBatch::default(),
             binaries,

@@ -133,7 +133,7 @@ impl<'a> ApplicationsView<'a> {
 
     /// The state of the program with this index among those of the run; `None` unless it is a process of `exec`.
     pub fn program_facts(self, index: usize) -> Option<ProgramFacts> {
-        self.used_terminals().find_map(|terminal| terminal.program_facts(index, self.io))
+        self.terminals.terminals.iter().find_map(|terminal| terminal.program_facts(index, self.io))
     }
 
     /// The requests of each up to `now_ns`, in the same order.

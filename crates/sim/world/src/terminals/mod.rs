@@ -6,6 +6,8 @@
 //! | `command_line` | fills node IDs, addresses and ports into command lines |
 //! | `script` | shell scripts as programs, and the servers that they start |
 //! | `audit` | sets up the audit |
+//! | `node_files` | the files of a node, as the script before its start sees them |
+//! | `controller` | the commands and orders of a program that looks after the cluster |
 //! | `application` | the byte streams and the faults of a user's own code |
 //! | `application_hosts` | the interface of applications for other crates |
 //! | `silence` | whether an application or a served client waits for a node that cannot answer |
@@ -16,7 +18,9 @@ mod application;
 mod application_hosts;
 mod audit;
 mod command_line;
+mod controller;
 mod external_client;
+mod node_files;
 mod process;
 mod program_files;
 mod script;
@@ -28,6 +32,8 @@ use std::ops::{Index, IndexMut};
 
 use litemap::LiteMap;
 use rcsim_client::program::Program;
+use rcsim_observe::Place;
+use rcsim_scenario::{Action, Entry, Script, Span, When};
 
 use crate::event::TerminalIx;
 use crate::io::{HostRole, Io, host_of};
@@ -35,10 +41,14 @@ use crate::timeline::ClusterContext;
 pub use application::Tally;
 pub use application_hosts::{ApplicationsHandle, ApplicationsView};
 pub(crate) use command_line::expand_argument;
+pub use controller::PLATFORM_HOST;
 pub use external_client::{ConnectOutcome, ConnectionStatus, ExternalClient, ExternalClientHandle};
 pub use process::ProgramFacts;
 pub(crate) use silence::note_silent_nodes;
 use terminal::Terminal;
+
+/// The content of an [`OwnController`](rcsim_scenario::OwnController). It is called for each start of the controller.
+pub type ControllerFunction = Box<dyn Fn() -> Program + Send + Sync>;
 
 /// All terminals, indexed by `TerminalIx`.
 #[derive(Clone, Debug, Default)]
@@ -46,6 +56,8 @@ pub(crate) struct Terminals {
     terminals: Vec<Terminal>,
     /// Programs that a library user has supplied as Rust code, by the timeline entry that will start each.
     custom_programs: LiteMap<usize, Program>,
+    /// The terminals on the hosts of nodes, if the cluster has a script `before-start`.
+    on_nodes: LiteMap<Place, TerminalIx>,
 }
 
 impl Terminals {
@@ -63,7 +75,46 @@ impl Terminals {
         for name in names {
             terminals.find_or_add_terminal(&name, io);
         }
+        if io.scenario.cluster.before_start.is_some() {
+            for place in io.directory.places() {
+                let index = TerminalIx(terminals.terminals.len() as u32);
+                let random = io.streams.stream("terminal", &[io.directory.name(host_of(place))]);
+                terminals.terminals.push(Terminal::new(index, host_of(place), random));
+                terminals.on_nodes.insert(place, index);
+            }
+        }
         terminals
+    }
+
+    /// Whether any node has a terminal on its own host.
+    #[inline]
+    pub(crate) fn are_on_nodes(&self) -> bool {
+        !self.on_nodes.is_empty()
+    }
+
+    pub(crate) fn on_node(&self, place: Place) -> Option<TerminalIx> {
+        self.on_nodes.get(&place).copied()
+    }
+
+    /// The entry, still without an ID, of the script that a starting process has to wait for; `None` if it boots at once.
+    pub(crate) fn hold_start(
+        &mut self,
+        place: Place,
+        incarnation: u32,
+        cx: &mut ClusterContext<'_>,
+    ) -> Option<Entry> {
+        let index = self.on_node(place)?;
+        let machine = cx.hosts[place].machine();
+        if machine.incarnation() != incarnation || machine.is_down() {
+            return None;
+        }
+        let node = cx.io.directory.name(host_of(place)).to_owned();
+        let text = cx.io.scenario.cluster.before_start.as_ref()?.to_string();
+        let script = Script::on_node(&node, "its script before-start", &text)
+            .expect("the script has been read before");
+        self[index].hold_node(place, incarnation, cx);
+        let action = Action::Script { script, terminal: node, exit: None, prints: Vec::new() };
+        Some(Entry::new(String::new(), When::At(Span::from_nanos(cx.schedule.now().0)), action).optional())
     }
 
     /// Finds the terminal with this name, or creates it. A terminal that the scenario puts on a node's machine shares

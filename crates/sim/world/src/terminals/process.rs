@@ -1,6 +1,7 @@
 //! The process of an `exec` entry: a user's program on the simulated kernel, which owns the application of its terminal.
 
 mod output;
+mod platform;
 mod sockets;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -19,6 +20,7 @@ use crate::event::{TerminalIx, WorldEvent};
 use crate::io::{HostEvent, Io, host_of};
 use crate::timeline::ClusterContext;
 use output::Printer;
+use platform::PlatformSockets;
 use sockets::Sockets;
 
 /// The variable with the nodes, as in `n1:6379,n2:6379`.
@@ -72,6 +74,7 @@ pub(super) struct Process {
     start: Start,
     program: Replayable,
     sockets: Sockets,
+    platform: PlatformSockets,
     printer: Printer,
     /// The times of the timers in the event queue.
     timers: BTreeSet<Nanos>,
@@ -114,6 +117,7 @@ impl Process {
             start,
             program,
             sockets: Sockets::default(),
+            platform: PlatformSockets::default(),
             printer,
             timers: BTreeSet::new(),
             host_names: BTreeMap::new(),
@@ -196,6 +200,9 @@ impl Process {
             if self.is_paused {
                 return Ok(None);
             }
+            while let Some(input) = self.platform.take_due_input(now) {
+                self.program.0.push(input);
+            }
             let wait = self.program.0.run(clock, &mut outputs);
             let mut has_input = false;
             for output in outputs.drain(..) {
@@ -214,12 +221,7 @@ impl Process {
                     Output::Exit(exit) => {
                         return exit_status(exit).map(|status| Some(Ending::Status(status)));
                     }
-                    _ => {
-                        if let Some(answer) = self.sockets.apply(output, application, cx)? {
-                            self.program.0.push(answer);
-                            has_input = true;
-                        }
-                    }
+                    _ => has_input |= self.use_socket(output, application, cx)?,
                 }
             }
             let until_ns = wait.map_err(|error| error.to_string())?.until_ns;
@@ -229,9 +231,27 @@ impl Process {
                     let delay = application.delay().unwrap_or(Span::ZERO);
                     self.set_timer(Nanos(ns - UPTIME_NS).max(now) + delay, cx);
                 }
+                self.platform.next_due().into_iter().for_each(|at| self.set_timer(at, cx));
                 return Ok(None);
             }
         }
+    }
+
+    /// Returns whether the program has got an immediate answer.
+    fn use_socket(
+        &mut self,
+        output: Output,
+        application: &mut Application,
+        cx: &mut ClusterContext<'_>,
+    ) -> Result<bool, String> {
+        let host = application.host();
+        let output = match cx.io.controllers.entry_on(host) {
+            Some(entry) => self.platform.take(output, entry, cx.io.addresses.ip(host), cx),
+            None => Some(output),
+        };
+        let Some(output) = output else { return Ok(false) };
+        let answer = self.sockets.apply(output, application, cx)?;
+        Ok(answer.map(|answer| self.program.0.push(answer)).is_some())
     }
 
     fn handle_event(&mut self, event: HostEvent, application: &Application) {

@@ -19,9 +19,10 @@ use rcsim_scenario::{
     AWAIT_PROGRAM, AbsentServers, BEFORE_7_0, CANNOT_CONTINUE, NODE_VARIABLE, Script, ServerCall,
     StartingServers, TOOL_VARIABLE,
 };
-use rcsim_shell::{Call, DETACHED, Ending, Interpreter, Machine, RunningCall, STAYS, Signal, Writer};
+use rcsim_shell::{Call, DETACHED, Ending, Folder, Interpreter, Machine, RunningCall, STAYS, Signal, Writer};
 
 use super::command_line::{NodeAccess, as_on_node};
+use super::node_files::NodeFiles;
 use crate::io::Io;
 use crate::timeline::ClusterContext;
 
@@ -45,6 +46,8 @@ struct TerminalMachine {
     servers: Arc<Mutex<BTreeMap<u16, u32>>>,
     starting: Arc<StartingServers>,
     absent: Arc<AbsentServers>,
+    /// Set if it runs on the host of a node.
+    files: Option<Arc<NodeFiles>>,
 }
 
 /// Wraps a shell script in a program that runs on this terminal. The exit status is that of the script's last command.
@@ -55,6 +58,8 @@ pub(super) fn script_as_program(script: &Script, terminal: HostIx, cx: &ClusterC
     let is_bash = script.is_bash();
     let hosts = Arc::new(io.registry.host_names().clone());
     let own = io.addresses.ip(terminal);
+    let files =
+        io.directory.place_of(terminal).map(|place| Arc::new(NodeFiles::of(cx.hosts[place].machine())));
     Program::new(move |shell| {
         let text = Arc::clone(&text);
         let hosts = Arc::clone(&hosts);
@@ -67,10 +72,14 @@ pub(super) fn script_as_program(script: &Script, terminal: HostIx, cx: &ClusterC
             servers: Arc::default(),
             starting: Arc::default(),
             absent: Arc::default(),
+            files: files.clone(),
         };
         let interpreter = Interpreter::new(Arc::new(machine.clone()), out, err, is_bash);
         Box::pin(async move {
-            let ending = interpreter.execute(&text).await;
+            let ending = interpreter.clone().execute(&text).await;
+            for change in machine.files.iter().flat_map(|files| files.changes(&interpreter)) {
+                machine.shell.ask_host(change).await;
+            }
             machine.finish_script(ending).await
         })
     })
@@ -86,6 +95,12 @@ pub(super) fn answer_script_request(
 ) -> ProcessState {
     let port = match request {
         HostRequest::FindProgram(id) => return program_state(id, cx.io),
+        HostRequest::ChangeFile(name, text) => {
+            if let Some(place) = cx.io.directory.place_of(terminal) {
+                cx.hosts[place].machine_mut().change_file(name, text.clone());
+            }
+            return ProcessState::Unknown;
+        }
         HostRequest::FindServer(port)
         | HostRequest::StartServer(port)
         | HostRequest::TerminateServer(port)
@@ -163,6 +178,10 @@ impl TerminalMachine {
         // Use a new task, because the script's first task may still be waiting for something.
         let shell = self.shell.beside();
         let obstacle = match ending {
+            // The server of a node waits for its script, unless that has ended by starting it.
+            Ending::Stays | Ending::Unfinished if self.files.is_some() && self.lock_servers().is_empty() => {
+                std::future::pending().await
+            }
             Ending::Stays | Ending::Unfinished => return 0,
             Ending::Refused(why) | Ending::OverLimit(why) => why,
             Ending::Exited(status) => {
@@ -291,8 +310,12 @@ impl Machine for TerminalMachine {
         Box::pin(self.shell.now_ms())
     }
 
-    fn read(&self, _: &str) -> Option<String> {
-        None
+    fn read(&self, path: &str) -> Option<String> {
+        self.files.as_ref()?.read(path)
+    }
+
+    fn folder(&self, path: &str) -> Folder {
+        self.files.as_ref().map_or(Folder::Unknown, |files| files.folder(path))
     }
 
     fn address(&self, name: &str) -> Option<IpAddr> {

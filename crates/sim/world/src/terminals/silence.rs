@@ -17,13 +17,14 @@ pub(crate) fn note_silent_nodes(cx: &mut ClusterContext<'_>) {
 }
 
 /// Sends commands, and notes if they go to a silent node.
-pub(super) fn send_commands(conn: ConnId, commands: Vec<Command>, cx: &mut ClusterContext<'_>) {
+pub(super) fn send_commands(conn: ConnId, mut commands: Vec<Command>, cx: &mut ClusterContext<'_>) {
     if let Some((host, node)) =
         cx.io.network.host_of(conn, End::Opener).zip(cx.io.node_at_end(conn, End::Acceptor))
         && (is_silent(node, host, cx.hosts, cx.io) || is_isolated(host, cx.io))
     {
         cx.io.requests.note_trouble(host, cx.schedule.now().0);
     }
+    commands.iter_mut().for_each(|command| super::controller::note_command(conn, command, cx));
     cx.io.send_commands(conn, commands, cx.schedule);
 }
 

@@ -5,8 +5,9 @@
 
 mod connections;
 mod own_writes;
+mod start_scripts;
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::net::{IpAddr, SocketAddr};
 
 use litemap::LiteMap;
@@ -20,6 +21,7 @@ use rcsim_process_api::FilesRead;
 use rcsim_scenario::Action;
 
 use self::own_writes::OwnWrites;
+use super::ControllerFunction;
 use super::application::Application;
 use super::audit::audit_as_program;
 use super::command_line::{expand_command_line, expand_lines};
@@ -47,6 +49,8 @@ pub(crate) struct Terminal {
     queue: VecDeque<(usize, Option<Program>)>,
     /// The open connections, by the program's own number for each.
     connections: LiteMap<u32, ConnId>,
+    /// The numbers of a controller's connections to the platform.
+    platform_connections: BTreeSet<u32>,
     /// Whether the present program or the external client is a test's own, so that its writes are judged.
     is_own_client: bool,
     own_writes: OwnWrites,
@@ -67,6 +71,8 @@ pub(crate) struct Terminal {
     process: Option<Process>,
     /// The processes that have ended here, in order.
     past_processes: Vec<(Start, Ending, FilesRead)>,
+    /// On the host of a node: the node, and the incarnation of the process that waits for the running script.
+    starting_node: Option<(Place, u32)>,
 }
 
 /// The program that currently runs at a terminal.
@@ -97,6 +103,7 @@ impl Terminal {
             running: None,
             queue: VecDeque::new(),
             connections: LiteMap::new(),
+            platform_connections: BTreeSet::new(),
             is_own_client: false,
             own_writes: OwnWrites::default(),
             dialed_ips: LiteMap::new(),
@@ -109,6 +116,7 @@ impl Terminal {
             files: ProgramFiles::default(),
             process: None,
             past_processes: Vec::new(),
+            starting_node: None,
         }
     }
 
@@ -170,6 +178,10 @@ impl Terminal {
 
     /// Sends the SIGTERM of a timeline entry to its application. Returns whether that was alive.
     pub(crate) fn terminate(&mut self, entry: usize, cx: &mut ClusterContext<'_>) -> bool {
+        if self.application.is_none() && cx.io.controllers.entry_on(self.host).is_some() {
+            // The function of a test has no signal handler.
+            return self.kill_program(cx).is_some();
+        }
         let is_program = self.has_process();
         self.with_application(cx, |it, cx| it.terminate(entry, is_program, cx)) == Some(true)
     }
@@ -177,6 +189,23 @@ impl Terminal {
     /// Kills a program that has outlived its SIGTERM. Returns whether there was one.
     pub(crate) fn kill_if_stopping(&mut self, cx: &mut ClusterContext<'_>) -> bool {
         self.application.as_ref().is_some_and(Application::is_stopping) && self.kill_program(cx).is_some()
+    }
+
+    /// Starts the application or the controller again that was killed here. Returns whether there was one.
+    pub(crate) fn restart(&mut self, cx: &mut ClusterContext<'_>) -> bool {
+        match cx.io.controllers.entry_on(self.host) {
+            Some(entry) if self.application.is_none() && self.running.is_none() => {
+                self.run_again(entry, cx);
+                true
+            }
+            _ => self.with_application(cx, |it, _| it.restart()) == Some(true),
+        }
+    }
+
+    fn run_again(&mut self, entry: usize, cx: &mut ClusterContext<'_>) {
+        cx.record_entry_start(entry);
+        cx.ledger.record_targets(entry, &[self.host], cx.io);
+        self.enqueue_program(entry, None, cx);
     }
 
     pub(crate) fn has_process(&self) -> bool {
@@ -190,6 +219,10 @@ impl Terminal {
         }
         let Some((entry, custom)) = self.queue.pop_front() else { return };
         self.is_own_client = custom.is_some();
+        cx.io.controllers.note_start(self.host, cx.io.plan[entry].controller_host().map(|_| entry));
+        let own_controller = cx.io.scenario.controller_of(&cx.io.plan[entry]);
+        let own_controller =
+            own_controller.and_then(|it| it.0.downcast_ref::<ControllerFunction>()).map(|it| it());
         let title = cx.io.plan[entry].program().map(|program| program.title).unwrap_or_default();
         let (program, line) = match (&cx.io.plan[entry].action, custom) {
             (Action::Cli { line, .. }, Some(program)) => (program, line.to_string()),
@@ -198,9 +231,10 @@ impl Terminal {
             }
             (Action::Script { script, .. }, _) => (script_as_program(script, self.host, cx), title),
             (Action::Audit { rounds, shutdown, .. }, _) => (audit_as_program(*rounds, *shutdown, cx), title),
-            (Action::Exec { .. }, _) => {
-                return self.start_process(entry, title, cx);
-            }
+            (Action::Exec { .. }, _) => match own_controller {
+                Some(program) => (program, title),
+                None => return self.start_process(entry, title, cx),
+            },
             _ => panic!("entry {entry} was queued at a terminal but is not a program"),
         };
         let program = program.numbered_from(self.next_connection);
@@ -228,6 +262,7 @@ impl Terminal {
     fn end_program(&mut self, status: i32, cx: &mut ClusterContext<'_>) {
         let Some(RunningProgram { entry, journal_index, .. }) = self.running.take() else { return };
         self.record_end(entry, journal_index, status, cx);
+        self.start_node(status, cx);
     }
 
     fn record_end(&mut self, entry: usize, journal_index: usize, status: i32, cx: &mut ClusterContext<'_>) {
@@ -239,6 +274,7 @@ impl Terminal {
 
     /// Passes an input to the program and applies its effects. Immediate answers to these effects are passed on too.
     fn pass_input(&mut self, input: ProgramInput, cx: &mut ClusterContext<'_>) {
+        self.drop_outdated_script(cx);
         if self.is_paused {
             return self.inbox.push(input);
         }
@@ -341,9 +377,7 @@ impl Terminal {
         let events = self.application.as_mut().map(Application::take_events).unwrap_or_default();
         if let Some(&(Start { entry, .. }, ..)) = self.past_processes.last() {
             if events.iter().any(|event| matches!(event, HostEvent::Restarted)) {
-                cx.record_entry_start(entry);
-                cx.ledger.record_targets(entry, &[self.host], cx.io);
-                self.enqueue_program(entry, None, cx);
+                self.run_again(entry, cx);
             }
             return;
         }
@@ -384,8 +418,16 @@ impl Terminal {
         self.record_end(start.entry, start.journal_index, status, cx);
     }
 
-    /// `None` unless the program with this index in the journal is a process of this terminal.
+    /// `None` unless the program with this index in the journal is a process or a controller of this terminal.
     pub(super) fn program_facts(&self, journal_index: usize, io: &Io) -> Option<ProgramFacts> {
+        let run = &io.journal.programs[journal_index];
+        if self.application.is_none() && run.terminal == io.directory.name(self.host) {
+            let was_killed = run.ended.is_some_and(|end| end.status == KILLED_STATUS);
+            return io
+                .controllers
+                .entry_on(self.host)
+                .map(|_| ProgramFacts { was_killed, ..ProgramFacts::default() });
+        }
         if let Some(process) = self.process.as_ref().filter(|it| it.start().journal_index == journal_index) {
             return Some(process.facts(self.application.as_ref()?, io));
         }

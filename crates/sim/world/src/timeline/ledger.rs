@@ -173,6 +173,7 @@ impl Ledger {
             executions: effects.executions.clone(),
             must_fire: entry.must_fire && !has_looked,
             effect: effects.effect_counts_including_devices(hosts, io),
+            interventions: io.controllers.interventions_of(index).to_vec(),
         })
     }
 

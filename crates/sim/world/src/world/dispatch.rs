@@ -39,7 +39,14 @@ impl EventHandler for World {
             WorldEvent::Process { place, incarnation, wakeup } => {
                 self.wake_process(place, incarnation, wakeup, schedule)
             }
-            WorldEvent::Boot { place, incarnation } => self.borrow_host(place, schedule).boot(incarnation),
+            WorldEvent::Boot { place, incarnation } => {
+                let (faults, mut cx) = self.split_into_parts(schedule);
+                faults.boot(place, incarnation, &mut cx);
+            }
+            WorldEvent::Orders => {
+                let (faults, mut cx) = self.split_into_parts(schedule);
+                faults.carry_out_orders(&mut cx);
+            }
             WorldEvent::Client(client) => self.clients.wake_client(client, &mut self.io, schedule),
             WorldEvent::Program { terminal, incarnation } => {
                 let (_, mut cx) = self.split_into_parts(schedule);
@@ -128,7 +135,9 @@ impl World {
     #[inline(never)]
     fn handle_network_event(&mut self, event: NetworkEvent<Payload>, schedule: &mut Schedule) {
         let (conn, end) = match event.message() {
-            Some((conn, end, _)) if self.io.allows_fast_paths() => (conn, end),
+            Some((conn, end, _)) if self.io.allows_fast_paths() && !self.terminals.are_on_nodes() => {
+                (conn, end)
+            }
             _ => return self.pass_through_network(event, schedule),
         };
         let Some((host, label)) = self.io.network.open_way(conn, end) else {
@@ -168,7 +177,14 @@ impl World {
     #[inline(never)]
     fn deliver_to_host(&mut self, delivery: Delivery<Payload>, schedule: &mut Schedule) {
         match self.io.directory.role(delivery.host) {
-            HostRole::Node(place) => self.borrow_host(place, schedule).receive(delivery),
+            HostRole::Node(place) => match self.terminals.on_node(place) {
+                // While no process runs there, only the script before its start has connections.
+                Some(terminal) if !self.hosts[place].machine().has_process() => {
+                    let (_, mut cx) = self.split_into_parts(schedule);
+                    cx.terminals[terminal].receive(delivery, &mut cx.cluster);
+                }
+                _ => self.borrow_host(place, schedule).receive(delivery),
+            },
             HostRole::Client(client) => {
                 self.clients.receive(client, delivery.label, delivery.what, &mut self.io, schedule)
             }

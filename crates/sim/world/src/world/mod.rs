@@ -273,6 +273,11 @@ impl World {
         self.triggers.change_replay(change, &self.io.plan, schedule);
     }
 
+    /// Keeps some interventions of a controller from having an effect, for an experiment.
+    pub fn withhold(&mut self, withholding: crate::Withholding) {
+        self.io.controllers.withholding = Some(withholding);
+    }
+
     /// Whether the timeline entry with this ID has ended, or an experiment leaves it out; `None` if there is no such entry.
     pub fn has_entry_ended(&self, id: &str) -> Option<bool> {
         let entry = self.io.plan.iter().rposition(|entry| entry.id == id)?;

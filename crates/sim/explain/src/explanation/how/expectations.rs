@@ -24,9 +24,9 @@ pub(super) fn clauses(run: RecordedRun<'_>, expected: &Expectation, at_ns: u64) 
     let mut clauses = match expected {
         Expectation::Role { node, is, .. } => of_role(run, node, *is, at_ns),
         Expectation::Owner { is: node, .. } => of_role(run, node, NodeRole::Master, at_ns),
-        Expectation::Availability { client, .. } | Expectation::Answered { client, .. } => {
-            of_requests(run, client.as_deref())
-        }
+        Expectation::Availability { client, .. }
+        | Expectation::Answered { client, .. }
+        | Expectation::ServedAgain { client, .. } => of_requests(run, client.as_deref()),
         Expectation::TimeDown { limits, .. } if limits.0.at_least.is_none() => return of_all_outages(run),
         Expectation::LongestOutage { limits, .. } if limits.0.at_least.is_none() => {
             return of_longest_outage(run);

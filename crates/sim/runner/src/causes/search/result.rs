@@ -3,6 +3,7 @@
 use rcsim_observe::impact::{Factor, SearchOutcome, TestedHarm};
 use rcsim_protocol::SharedSort;
 
+use super::commands::show_in_story;
 use super::{MOST_NARROWED, Search};
 use crate::causes::harm::slack_ns;
 use crate::causes::story::{add_promotions, common_records};
@@ -10,7 +11,8 @@ use crate::causes::story::{add_promotions, common_records};
 impl Search<'_, '_> {
     pub(super) fn result(&self, outcome: SearchOutcome) -> TestedHarm {
         let original = self.experiments.original;
-        let tested = TestedHarm { outcome, ..self.harm.untested(self.seed) };
+        let commands = Vec::from_iter(self.commands.iter().map(|(command, _)| command.clone()));
+        let tested = TestedHarm { outcome, commands, ..self.harm.untested(self.seed) };
         let is_named = match outcome {
             SearchOutcome::Cause { .. } | SearchOutcome::NoFactor(_) => true,
             _ => self.kept.len() <= MOST_NARROWED && self.kept != self.all,
@@ -26,6 +28,7 @@ impl Search<'_, '_> {
         let mut story =
             common_records(original.summary, &executions, &self.witness, self.harm.at_ns, slack_ns(original));
         add_promotions(&mut story, original.summary, &executions, &masters);
+        show_in_story(&mut story, &tested.commands, original.summary);
         let mut named = [&self.kept[..], &self.premises].concat();
         named.shared_sort();
 

@@ -35,7 +35,8 @@ struct Redirections {
 }
 
 impl Tally {
-    pub(super) fn new(client: u32) -> Tally {
+    /// The tally of an application without requests, which has this number among the clients.
+    pub fn new(client: u32) -> Tally {
         Tally { client, ..Tally::default() }
     }
 

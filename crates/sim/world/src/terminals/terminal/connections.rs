@@ -10,6 +10,7 @@ use rcsim_protocol::{Command, Reply};
 use super::{RunningProgram, Terminal};
 use crate::io::{Io, SocketUse, is_administration};
 use crate::payload::Payload;
+use crate::terminals::controller::{self, PLATFORM_HOST, PLATFORM_IP};
 use crate::terminals::script::resolve_localhost;
 use crate::terminals::silence::send_commands;
 use crate::timeline::ClusterContext;
@@ -69,6 +70,10 @@ impl Terminal {
         port: u16,
         cx: &mut ClusterContext<'_>,
     ) -> Option<ProgramInput> {
+        if host == PLATFORM_HOST && cx.io.controllers.entry_on(self.host).is_some() {
+            self.platform_connections.insert(number);
+            return Some(ProgramInput::Connected(number, PLATFORM_IP));
+        }
         let Some(ip) = cx.io.registry.ip_of_name(host).or_else(|| resolve_localhost(host)) else {
             return Some(ProgramInput::NotConnected(number, ConnectError::UnknownHost));
         };
@@ -105,10 +110,17 @@ impl Terminal {
     pub(super) fn send_command(
         &mut self,
         number: u32,
-        command: Command,
+        mut command: Command,
         cx: &mut ClusterContext<'_>,
     ) -> Option<ProgramInput> {
-        if let Some(RunningProgram { entry, .. }) = self.running {
+        if let Some(entry) = cx.io.controllers.entry_on(self.host) {
+            if self.platform_connections.contains(&number) {
+                return Some(ProgramInput::Reply(number, controller::answer(&command, entry, cx)));
+            }
+            self.connection(number)
+                .into_iter()
+                .for_each(|conn| controller::note_command(conn, &mut command, cx));
+        } else if let Some(RunningProgram { entry, .. }) = self.running {
             cx.ledger.count_effect(entry, "commands", 1);
             let word = |index| command.word(index).unwrap_or_default();
             if is_administration(word(0), word(1)) {
@@ -149,6 +161,7 @@ impl Terminal {
 
     /// Removes a connection from the terminal's table without closing it, and frees the state kept for it.
     pub(super) fn remove_connection(&mut self, number: u32, io: &mut Io) -> Option<ConnId> {
+        self.platform_connections.remove(&number);
         let conn = self.release_connection(number)?;
         self.own_writes.close(number, conn, io);
         if let Some(external) = &mut self.external {
