@@ -87,7 +87,7 @@ fn a_second_fault_of_a_shard_hits_its_master_whichever_replica_took_over() {
         { "at": "2s", "crash": "n1", "for": "5s" },
         { "at": "14s", "partition": [["n4", "app"], ["n1", "n2", "n3", "n5", "n6"]], "for": "4s" },
     ]));
-    scenario["expect"] = json!([{ "event": "promoted", "at-most": 1 }]);
+    scenario["expect"] = json!([{ "event": "promoted", "count": { "at-most": 1 } }]);
     scenario["accept"] = json!(["lost-data"]);
     assert!(fails(&scenario));
 

@@ -163,8 +163,8 @@ impl ImpactMeter {
     }
 
     /// What is wrong with the nodes now.
-    pub(crate) fn harms_of_nodes(&self, view: &dyn WorldView) -> Vec<RunHarm> {
-        self.members.harms(view)
+    pub(crate) fn harms_of_nodes(&self, world: &World, view: &dyn WorldView) -> Vec<RunHarm> {
+        self.members.harms(world, view)
     }
 
     /// When the clients stopped, in ns; `None` while they run.

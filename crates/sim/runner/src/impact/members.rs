@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use rcsim_observe::reason::{Departure, ExitCause};
 use rcsim_observe::{Event, NodeView, Place, RunHarm, WorldView};
+use rcsim_world::World;
 
 /// What the nodes have been through.
 #[derive(Clone, Debug, Default)]
@@ -35,8 +36,13 @@ impl MemberLog {
     }
 
     /// The nodes that do not run, that no other node knows, or that lack their replication link.
-    pub(super) fn harms(&self, view: &dyn WorldView) -> Vec<RunHarm> {
-        let stopped = self.failed.iter().copied().filter(|place| view.node(*place).is_none());
+    pub(super) fn harms(&self, world: &World, view: &dyn WorldView) -> Vec<RunHarm> {
+        // A node whose script before its start never ends is as good as stopped.
+        let waits = |place: Place| {
+            world.programs().iter().any(|it| it.ended.is_none() && it.terminal == world.place_name(place))
+        };
+        let down = (0..view.place_count()).map(Place).filter(|place| view.node(*place).is_none());
+        let stopped = down.filter(|place| self.failed.contains(place) || waits(*place));
         let lone = running(view).filter(|(place, node)| self.is_lone(*place, *node, view));
         let unlinked = running(view).filter(|(_, node)| is_unlinked(*node, view));
         let harm =

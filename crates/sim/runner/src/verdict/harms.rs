@@ -71,7 +71,7 @@ pub(crate) fn add_harms(
         );
         // Otherwise the nodes do not show their tables.
         if run.impact.why_downtime_is_unknown.is_none() {
-            harms.extend(meter.harms_of_nodes(&world.at(run.sim_ns)));
+            harms.extend(meter.harms_of_nodes(world, &world.at(run.sim_ns)));
         }
     }
     harms.extend(lost_data(plan, run));
