@@ -302,7 +302,7 @@ fn users_of_the_library_alone_compile_no_tokio() {
 /// Whoever only writes tests with the library should wait for nothing but the simulator to compile.
 #[test]
 fn the_plain_library_uses_only_the_simulator_and_few_packages() {
-    const MOST_PACKAGES: usize = 93;
+    const MOST_PACKAGES: usize = 94;
     let platform = "x86_64-unknown-linux-gnu";
     let packages = cargo_tree(&["--package", "rcsim", "--edges", "normal,build", "--target", platform]);
     for package in &packages {

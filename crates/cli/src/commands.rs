@@ -38,6 +38,7 @@ pub(crate) mod new;
 pub(crate) mod observers;
 pub(crate) mod patch;
 pub(crate) mod plan;
+pub(crate) mod review;
 pub(crate) mod rules;
 pub(crate) mod run;
 pub(crate) mod schema;

@@ -63,6 +63,7 @@ fn start(arguments: &Arguments, terminal: &Terminal) -> Result<Exit, CommandErro
         Some(CliCommand::Pin(pin)) => shrink::pin(pin, terminal),
         Some(CliCommand::Explain(explain)) => explain::explain(explain, terminal),
         Some(CliCommand::Diff(diff)) => diff::diff(diff, terminal),
+        Some(CliCommand::Review(arguments)) => commands::review::review(arguments, terminal),
         Some(CliCommand::Doctor(files)) => doctor::doctor(files, terminal),
         Some(CliCommand::Learn(learn)) => learn::learn(learn, terminal),
         Some(CliCommand::Lab(arguments)) => lab::lab(arguments, terminal),

@@ -63,26 +63,31 @@ pub(crate) fn doctor(arguments: &DoctorArguments, terminal: &Terminal) -> Result
 /// Writes a scenario that begins in this state.
 pub(crate) fn import(arguments: &NodesArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
     let out = arguments.out.open()?;
-    let clusters = clusters(&arguments.files)?;
-    let [cluster] = &clusters[..] else {
-        return Err(CommandError::Message(format!(
-            "the input shows {} clusters that have no node in common; import one at a time",
-            clusters.len()
-        )));
-    };
-    let scenario = cluster.to_scenario();
+    let cluster = only_cluster(clusters(&arguments.files)?)?;
+    let mut scenario = cluster.to_formed_scenario().unwrap_or_else(|| cluster.to_scenario());
     if scenario.cluster.nodes.len() > MOST_NODES {
         let count = scenario.cluster.nodes.len();
         return Err(CommandError::Message(format!(
             "the input lists {count} nodes; at most {MOST_NODES} can be imported, so leave out the lines of dead ones"
         )));
     }
+    arguments.zones.apply(&mut scenario.cluster)?;
     cluster.notes().iter().for_each(|note| terminal.note(note));
     match out {
         None => terminal.exact(&scenario.to_json())?,
         Some(out) => out.write_scenario(&scenario.to_json())?,
     }
     Ok(Exit::Done)
+}
+
+/// The one cluster of an input.
+pub(super) fn only_cluster(mut clusters: Vec<ClusterState>) -> Result<ClusterState, CommandError> {
+    match clusters.len() {
+        1 => Ok(clusters.remove(0)),
+        count => Err(CommandError::Message(format!(
+            "the input shows {count} clusters that have no node in common; give one at a time"
+        ))),
+    }
 }
 
 /// The clusters in all files. Each file may hold the output of one node or of several.

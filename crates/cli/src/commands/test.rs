@@ -11,7 +11,7 @@
 
 mod built_in;
 mod output;
-mod page;
+pub(super) mod page;
 mod planning;
 mod reach;
 mod real_time;

@@ -9,12 +9,14 @@ mod imports;
 mod model_check;
 mod programs;
 mod questions;
+mod review;
 mod scenario_output;
 mod servers;
 mod sweeps;
 mod test;
 mod test_client;
 mod values;
+mod zones;
 
 use std::path::PathBuf;
 
@@ -35,6 +37,7 @@ pub(crate) use questions::{
     DiffArguments, ExplainArguments, GradeArguments, GradeFormat, LabArguments, LearnArguments, LessonFormat,
     Question, ServeArguments, ServeFormat, StartDate,
 };
+pub(crate) use review::ReviewArguments;
 pub(crate) use scenario_output::ScenarioOutput;
 pub(crate) use servers::{BuildArguments, ServerArguments, ServerChoice};
 pub(crate) use sweeps::{
@@ -45,6 +48,7 @@ pub(crate) use test::TestArguments;
 pub(crate) use test_client::{DEFAULT_LIMIT, TestClientArguments, TestClientFormat};
 pub(crate) use values::listed_values;
 use values::{assignment, rule, seed, span, whole_seconds};
+pub(crate) use zones::ZoneArguments;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -197,6 +201,9 @@ pub(crate) enum CliCommand {
     },
     /// Print the JSON Schema of scenarios
     Schema,
+    /// Find what can go wrong with your cluster, from its redis.conf or CLUSTER NODES, and what to change
+    #[command(after_long_help = review::EXAMPLES)]
+    Review(ReviewArguments),
     /// Diagnose a real cluster from its CLUSTER NODES output, and suggest repairs
     #[command(after_long_help = DOCTOR_EXAMPLES)]
     Doctor(DoctorArguments),

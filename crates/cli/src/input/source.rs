@@ -22,6 +22,7 @@ use crate::library;
 use crate::output::terminal::Terminal;
 use crate::output::used_files;
 pub(crate) use conversion::{has_services, of_compose_file, of_fuzzer_file};
+pub(crate) use other_files::is_redis_conf;
 
 /// The seed for scenarios without one.
 const DEFAULT_SEED: u64 = 1;

@@ -119,6 +119,8 @@ mod redis_conf;
 mod replays;
 #[cfg(target_os = "linux")]
 mod results;
+#[cfg(unix)]
+mod reviewing;
 mod runaways;
 mod running;
 #[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]

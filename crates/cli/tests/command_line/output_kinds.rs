@@ -18,7 +18,7 @@ enum Again {
 }
 
 /// Each option that writes, as `COMMAND --OPTION`, and the further arguments of a command line.
-const WRITERS: [(&str, &str, Again); 29] = [
+const WRITERS: [(&str, &str, Again); 31] = [
     ("run --trace", "my.json", Again::Works),
     ("run --history", "my.json --set 'clients=[{\"name\":\"c\",\"rate\":\"100/s\"}]'", Again::Works),
     ("run --html", "my.json", Again::Works),
@@ -44,6 +44,8 @@ const WRITERS: [(&str, &str, Again); 29] = [
     ("plan --out", "my.json", Again::Scenario),
     ("ablate --out", "data-age", Again::NotTried),
     ("model-check --out", "", Again::NotTried),
+    ("review --html", "nodes.txt", Again::NotTried),
+    ("review --save", "nodes.txt", Again::NotTried),
     ("import compose --out", "compose.yml", Again::Scenario),
     ("import fuzzer --out", "fuzzer.yaml", Again::Scenario),
     ("import nodes --out", "nodes.txt", Again::Scenario),

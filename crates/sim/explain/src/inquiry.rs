@@ -46,7 +46,17 @@ pub fn causes_of_failure(run: FinishedRun<'_>, go_on: &dyn Fn() -> bool) -> Vec<
 
 /// The same for some of its harms.
 pub fn causes_of(run: FinishedRun<'_>, harms: &[Harm], go_on: &dyn Fn() -> bool) -> Vec<TestedHarm> {
-    let mut harms = run.find_causes(harms, SearchBudget::DEFAULT, go_on);
+    with_how(run, run.find_causes(harms, SearchBudget::DEFAULT, go_on), go_on)
+}
+
+/// The harms of a run's failure, with the way in which the first came about. It makes no experiments, so it is for a run
+/// whose faults are known to be its cause.
+pub fn course_of_failure(run: FinishedRun<'_>, go_on: &dyn Fn() -> bool) -> Vec<TestedHarm> {
+    let harms = rcsim_runner::harms_of_failure(run);
+    with_how(run, run.find_causes(&harms, SearchBudget::of_runs(0), go_on), go_on)
+}
+
+fn with_how(run: FinishedRun<'_>, mut harms: Vec<TestedHarm>, go_on: &dyn Fn() -> bool) -> Vec<TestedHarm> {
     let most_events = if run.servers.is_empty() { MOST_EVENTS } else { MOST_EVENTS_OF_BINARIES };
     // Recording the states would slow down every run that passes. A user's program may have effects outside of the run.
     if !harms.is_empty()

@@ -15,7 +15,7 @@ mod inquiry;
 pub mod node_states;
 
 pub use explanation::{Explanation, ExplanationRequest};
-pub use inquiry::{Inquiry, ObservedRun, causes_of, causes_of_failure};
+pub use inquiry::{Inquiry, ObservedRun, causes_of, causes_of_failure, course_of_failure};
 pub use node_states::{NodeStates, RecordedRun};
 
 #[cfg(test)]

@@ -63,7 +63,12 @@ pub(crate) fn describe(
     let first_fault_ns = harmful.filter_map(|(_, ledger)| ledger.first_start_ns()).min();
     let mut applications = world.applications().describe();
     for (application, tally) in applications.iter_mut().zip(tallies) {
-        application.has_met_fault = first_fault_ns.is_some() && first_fault_ns <= tally.troubled_ns()
+        // A controller can react to a fault without a request that fails.
+        let own_entries = faults.iter().filter(|it| it.targets().contains(&application.name));
+        let last_intervention_ns =
+            own_entries.filter_map(|it| it.interventions.last()).map(|it| it.at_ns).max();
+        application.has_met_fault = first_fault_ns.is_some()
+            && first_fault_ns <= tally.troubled_ns().max(last_intervention_ns)
             || first_fault_ns.is_some_and(|ns| has_failed_after_disconnect(world, application, ns))
             || losses.iter().any(|loss| loss.client == application.client);
         mark_lost_requests(application, losses);

@@ -69,6 +69,7 @@ pub use causes::{
 };
 pub use cluster_faults::disturbs;
 pub use everything::{Steering, draw_everything};
+pub use expectations::served_again::longest_trouble;
 pub use expectations::{REPLY_ID, entry_of_check, expectation_of_finding};
 pub use judged_run::JudgedRun;
 pub use judging::{RunInputs, Strictness, judge, judge_on_model, run_and_judge};

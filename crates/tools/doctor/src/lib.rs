@@ -10,6 +10,7 @@
 //! | `lost_data` | whether data were lost already, and which node may still have them |
 //! | `case` | the ways to fill in what the input does not show |
 //! | `recorded_scenario`, `keys` | a simulated cluster for one case, and its keys |
+//! | `formed_scenario` | a healthy cluster as an ordinary scenario |
 //! | `step`, `plan` | the steps that may repair the cluster |
 //! | `trial`, `end_state` | one plan in one case, and its result |
 //! | `repair`, `loss`, `prognosis` | the worst result over all cases, with and without a repair |
@@ -26,6 +27,7 @@ mod commands;
 mod diagnosis;
 mod disagreement;
 mod end_state;
+mod formed_scenario;
 mod hazards;
 mod health;
 mod input;

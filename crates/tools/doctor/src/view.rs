@@ -34,6 +34,8 @@ pub(crate) struct RecordedView {
     pub(crate) nodes: NodeTable,
     /// The nodes whose link state is `disconnected`.
     pub(crate) disconnected: BTreeSet<NodeId>,
+    /// The host names that nodes announce.
+    pub(crate) host_names: std::collections::BTreeMap<NodeId, String>,
     /// The addresses of unfinished handshakes.
     pub(crate) handshakes: Vec<String>,
     /// `currentEpoch`, if the text has it.

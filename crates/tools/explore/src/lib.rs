@@ -18,6 +18,7 @@
 //! | [`tally`] | collects the results of many runs |
 //! | [`gate`] | the same plans on a patched build and on its base: what the patch adds and cures |
 //! | [`compare`] | the same seeds with other settings or versions, side by side |
+//! | [`review`] | everyday faults on one cluster, and the changes that help against them |
 //! | [`injections`] | the runs of `rcsim test`, and their folder |
 //! | [`shown_bugs`] | which known bugs a version still has |
 //! | [`bug_trial`] | whether a server binary has a known bug |
@@ -59,6 +60,7 @@ mod page;
 mod patch;
 pub mod pin;
 mod program_record;
+pub mod review;
 pub mod seeds;
 pub mod shown_bugs;
 pub mod shrink;

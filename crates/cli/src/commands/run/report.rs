@@ -9,7 +9,7 @@ use rcsim_report::ndjson::write_events;
 use rcsim_report::requests::RunRequests;
 use rcsim_report::verdict::UNJUDGED_REASONS_IN_LINE;
 use rcsim_report::{Interest, RunInfo, UnjudgedGroup, human, human_within, to_json};
-use rcsim_scenario::{FaultTimes, Scenario, Span};
+use rcsim_scenario::{FaultTimes, NodeOverride, Scenario, Span};
 
 use super::{RunResult, RunSetup};
 use crate::exit::{CommandError, Exit};
@@ -142,7 +142,10 @@ fn print_conditions(setup: &RunSetup<'_>, conditions: &[String]) -> Result<(), C
 /// The node tables of a real cluster, as `import nodes` reads them, show neither its version nor its node timeout.
 fn conditions_of_recorded_cluster(scenario: &Scenario) -> Vec<String> {
     let cluster = &scenario.cluster;
-    if cluster.nodes.iter().all(|node| node.nodes_conf.is_empty()) {
+    let is_placed =
+        |node: &&NodeOverride| node.address.is_some() && (node.slots.is_some() || node.replica_of.is_some());
+    let is_recorded_layout = cluster.nodes.iter().filter(is_placed).count() == cluster.size() as usize;
+    if !is_recorded_layout && cluster.nodes.iter().all(|node| node.nodes_conf.is_empty()) {
         return Vec::new();
     }
     let timeout = FaultTimes::of(&Scenario::named(""));

@@ -145,7 +145,7 @@ impl Rerun<'_> {
 }
 
 /// A file name as part of a URL, in which `#`, `?`, `%` and `:` would mean something else.
-fn in_url(name: &[u8]) -> String {
+pub(crate) fn in_url(name: &[u8]) -> String {
     let encoded = |byte: &u8| {
         if byte.is_ascii_alphanumeric() || b"-_.".contains(byte) {
             char::from(*byte).to_string()

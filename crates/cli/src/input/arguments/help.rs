@@ -23,7 +23,7 @@ const PIPE_WIDTH: usize = 100;
 const GROUPS: [(&str, &[&str]); 7] = [
     ("Test failover, and trace a failure from its seed", &["run", "explore", "explain", "shrink"]),
     ("Learn gossip and elections", &["learn", "lab", "grade"]),
-    ("Check your own cluster", &["new", "check", "compare", "cli"]),
+    ("Check your own cluster", &["review", "new", "check", "compare", "cli"]),
     ("Test your own code", &["test", "serve", "test-client"]),
     ("Real clusters", &["doctor", "import"]),
     ("Reference", &["lookup", "list", "bugs", "rules", "schema"]),

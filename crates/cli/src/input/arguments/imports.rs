@@ -44,6 +44,8 @@ pub(crate) struct NodesArguments {
     #[arg(required = true)]
     pub(crate) files: Vec<String>,
     #[command(flatten)]
+    pub(crate) zones: super::ZoneArguments,
+    #[command(flatten)]
     pub(crate) out: ScenarioOutput,
 }
 

@@ -18,9 +18,9 @@ pub(super) fn help(source: &ScenarioSource) -> Option<String> {
     let file = shell::quoted(&name);
     if is_redis_conf(text) {
         return Some(format!(
-            "this looks like a redis.conf; `rcsim new failover` writes a scenario, whose \"cluster\" can load it with \
-             \"redis-conf\": {}",
-            Value::from(name)
+            "this looks like a redis.conf; `rcsim review {file}` tests it, and the \"cluster\" of a scenario can load it \
+             with \"redis-conf\": {}",
+            Value::from(name.as_str())
         ));
     }
     if rcsim_doctor::Input::default().add(&name, text).is_ok() {
@@ -36,7 +36,7 @@ pub(super) fn help(source: &ScenarioSource) -> Option<String> {
 }
 
 /// Whether most lines begin with a directive. Modules and later releases have some that rcsim does not know.
-fn is_redis_conf(text: &str) -> bool {
+pub(crate) fn is_redis_conf(text: &str) -> bool {
     let first_words = text.lines().filter_map(|line| line.split_whitespace().next());
     let words = Vec::from_iter(first_words.filter(|word| !word.starts_with('#')));
     let known = words.iter().filter(|word| Settings::directive(&word.to_ascii_lowercase()).is_some());

@@ -184,7 +184,12 @@ impl TrackedExpectation {
     fn judge_troubles(&mut self, client: Option<&str>, within_ns: u64, facts: &ClientFacts<'_>) {
         let scenario = facts.world.scenario();
         let failures = (facts.failures)();
-        let troubles = served_again::troubles(scenario, client, facts.operations, &failures);
+        let troubles = served_again::troubles(
+            scenario,
+            client,
+            |take| facts.operations.visit(|_, it| take(it)),
+            &failures,
+        );
         // After the clients have stopped, the absence of errors shows nothing.
         let watched_ns = facts.operations.since(0).next_back().map_or(0, |it| it.ended_ns);
         let is_open = self.checked_ns.is_none() && troubles.iter().any(|it| it.over_ns > watched_ns);

@@ -8,8 +8,7 @@
 //! | `of_finding` | finds the expectation that belongs to a finding |
 //! | `time_limit` | `eventually`: a state must be reached within a time limit, and then last |
 //! | `state_log`, `changes` | the periods in which a state held, and the faults and changes after which it need not |
-//! | `outages` | `longest-outage` and `time-down` |
-//! | `served_again` | the periods in which a client is not served |
+//! | `outages`, `served_again` | `longest-outage` and `time-down`; the periods in which a client is not served |
 //! | `instant` | expectations that can be evaluated immediately: states, owners, roles |
 //! | `events`, `counts` | count events, operations and lost writes |
 //! | `miss` | the ways in which an expectation can be missed, and the resulting verdict |

@@ -2,9 +2,8 @@
 
 use std::ops::Range;
 
-use rcsim_check::OperationLog;
-use rcsim_observe::ClientFailure;
 use rcsim_observe::impact::SLOW_REQUEST_NS;
+use rcsim_observe::{ClientFailure, Operation, Summary};
 use rcsim_protocol::SharedSort;
 use rcsim_scenario::Scenario;
 
@@ -31,15 +30,23 @@ impl Trouble {
     }
 }
 
+/// The longest period in which requests of a client failed or hung, in ns, and whether it lasted until the clients stopped.
+/// The run must have kept its operations.
+pub fn longest_trouble(scenario: &Scenario, run: &Summary) -> (u64, bool) {
+    let all = troubles(scenario, None, |take| run.operations.iter().for_each(take), &run.client_failures);
+    let watched_ns = run.operations.iter().map(|it| it.invoked_ns).max().unwrap_or(0);
+    all.iter().map(|it| (it.length_ns(), it.over_ns > watched_ns)).max().unwrap_or_default()
+}
+
 /// All such periods of one simulated client, or of each. `failures` also has the requests that hang or were never sent.
 pub(crate) fn troubles(
     scenario: &Scenario,
     client: Option<&str>,
-    operations: &OperationLog,
+    visit_operations: impl FnOnce(&mut dyn FnMut(&Operation)),
     failures: &[ClientFailure],
 ) -> Vec<Trouble> {
     let mut bad = Vec::from_iter(failures.iter().map(|it| (it.client, it.first_ns, it.last_ns)));
-    operations.visit(|_, it| {
+    visit_operations(&mut |it| {
         if !it.outcome.is_ok() || it.ended_ns - it.invoked_ns > SLOW_REQUEST_NS {
             bad.push((it.client, it.invoked_ns, it.ended_ns));
         }

@@ -63,7 +63,12 @@ fn end_of_troubles(run: &JudgedRun) -> Option<u64> {
     let end_for = |expected: &Expectation| {
         let Expectation::ServedAgain { within, client } = expected else { return None };
         let failures = run.world().client_failures(run.now_ns());
-        let all = troubles(scenario, client.as_deref(), run.operation_log(), &failures);
+        let all = troubles(
+            scenario,
+            client.as_deref(),
+            |take| run.operation_log().visit(|_, it| take(it)),
+            &failures,
+        );
         // A period that is too long is followed a little further, so that the report can say how bad it is.
         let most_ns = within.as_nanos().saturating_mul(LIMITS_TO_WAIT);
         let is_decided = all.iter().any(|it| it.length_ns() > most_ns);

@@ -23,7 +23,8 @@ object! {
         pub masters: u16 = with_default("masters", "3", "5").of(ValueKind::Whole(1, 1_000)),
         /// The number of replicas per master.
         pub replicas: u16 = with_default("replicas", "1", "2").of(ValueKind::Whole(0, 20)),
-        /// Names for the masters and replicas, in order, instead of `n1`, `n2`, ….
+        /// Names for the masters and replicas, in order, instead of `n1`, `n2`, …. If shards differ in size, list only the
+        /// replicas that exist, and give each its `replica-of`.
         pub names: Vec<String> = with_default("names", "[]", r#"["redis-1", "redis-2", "redis-3"]"#).of(NAMES),
         /// The number of empty nodes (`e1`, `e2`, …) that run but are not members of the cluster.
         pub extra: u16 = with_default("extra", "0", "1").of(ValueKind::Whole(0, 100)),
@@ -174,6 +175,17 @@ pub struct SlotRange {
     pub last: u16,
 }
 
+impl SlotRange {
+    /// The ranges of a set, in ascending order.
+    pub fn all_of(slots: &rcsim_protocol::SlotSet) -> Vec<SlotRange> {
+        slots
+            .runs()
+            .into_iter()
+            .map(|(first, last)| SlotRange { first: first.number(), last: last.number() })
+            .collect()
+    }
+}
+
 impl fmt::Display for SlotRange {
     /// As CLUSTER NODES prints it: `0-5460`, or `7` for a single slot.
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -227,11 +239,31 @@ impl Cluster {
         self.node(node).and_then(|node| node.version).unwrap_or(self.version)
     }
 
+    /// The number of masters and replicas.
+    pub fn size(&self) -> u32 {
+        let masters = u32::from(self.masters.max(1));
+        let full = masters * (1 + u32::from(self.replicas));
+        match self.names.len() as u32 {
+            0 => full,
+            named => named.clamp(masters, full),
+        }
+    }
+
+    /// Replaces the nodes by these, of which each has either its `slots` or its `replica_of`.
+    pub fn arrange(&mut self, nodes: Vec<NodeOverride>) {
+        let (masters, replicas): (Vec<_>, Vec<_>) = nodes.into_iter().partition(|it| it.replica_of.is_none());
+        self.formed = true;
+        self.masters = masters.len() as u16;
+        self.replicas = replicas.len().div_ceil(masters.len()) as u16;
+        self.nodes = [masters, replicas].concat();
+        self.names = self.nodes.iter().map(|node| node.name.clone()).collect();
+    }
+
     /// All nodes in the order of their names: masters, replicas, extra nodes. Overrides of slots and masters
     /// are applied. In a cluster that is not formed every node is [`MemberRole::Bare`].
     pub fn members(&self) -> Vec<Member> {
         let masters = u32::from(self.masters.max(1));
-        let total = masters + masters * u32::from(self.replicas);
+        let total = self.size();
         // A master with its own slots still has a share, which remains unused; a master without slots has none.
         let indexes: BTreeMap<&str, usize> =
             self.nodes.iter().enumerate().rev().map(|(index, node)| (&*node.name, index)).gather();

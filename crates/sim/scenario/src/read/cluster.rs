@@ -73,7 +73,13 @@ impl Reading<'_> {
             return;
         }
         let wanted = usize::from(cluster.masters) * (1 + usize::from(cluster.replicas));
-        if cluster.names.len() != wanted {
+        // A name that is missing by mistake must not remove a replica.
+        let has_master = |name: &String| cluster.node(name).is_some_and(|it| it.replica_of.is_some());
+        let is_uneven = cluster.names.len() < wanted
+            && cluster.names.len() + usize::from(cluster.masters) > wanted
+            && cluster.names.len() > cluster.masters.into()
+            && cluster.names[cluster.masters.into()..].iter().all(has_master);
+        if cluster.names.len() != wanted && !is_uneven {
             let message = format!("{} names for {wanted} nodes", cluster.names.len());
             self.diagnostics.error(code::IMPOSSIBLE_CLUSTER, list.place, message).at(&list.pointer);
         }

@@ -14,7 +14,7 @@ impl Reading<'_> {
     /// Checks the number of zone names, and warns of each zone whose loss stops the cluster.
     pub(super) fn check_zones(&mut self, node: &TreeNode, cluster: &Cluster) {
         let place = node.get("zones").or(node.get("nodes")).unwrap_or(node);
-        let wanted = usize::from(cluster.masters) * (1 + usize::from(cluster.replicas));
+        let wanted = cluster.size() as usize;
         if let Some(Zones::Named(names)) = &cluster.zones
             && names.len() != wanted
         {

@@ -37,6 +37,8 @@ pub(super) struct NodeRecord {
     pub(super) node: SavedNode,
     pub(super) is_connected: bool,
     pub(super) is_tls_only: bool,
+    /// The host name that the node announces; empty if it has none.
+    pub(super) host_name: String,
     /// Something that may be slots follows, but cannot be read.
     pub(super) is_cut_short: bool,
 }
@@ -215,6 +217,7 @@ fn node(words: &[&str]) -> Result<NodeRecord, String> {
         node,
         is_connected: words[FIELDS - 1] == "connected",
         is_tls_only: tls_port.is_some(),
+        host_name: extras.split(',').next().unwrap_or_default().to_owned(),
         is_cut_short: next.starts_with(|first: char| first.is_ascii_digit() || "[.…".contains(first))
             && !is_prompt,
     })

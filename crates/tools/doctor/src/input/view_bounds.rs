@@ -132,13 +132,16 @@ fn lines(table: &[NodeRecord]) -> Vec<SavedNode> {
 
 fn view(table: Vec<NodeRecord>) -> RecordedView {
     let mut view = RecordedView::default();
-    for NodeRecord { node, is_connected, is_tls_only, is_cut_short } in table {
+    for NodeRecord { node, is_connected, is_tls_only, host_name, is_cut_short } in table {
         if node.flags.any(NodeFlags::HANDSHAKE) {
             view.handshakes.push(format!("{}:{}", node.ip, node.port));
             continue;
         }
         if !is_connected {
             view.disconnected.insert(node.id);
+        }
+        if !host_name.is_empty() {
+            view.host_names.insert(node.id, host_name);
         }
         view.is_tls_only |= is_tls_only;
         view.is_partial |= is_cut_short;

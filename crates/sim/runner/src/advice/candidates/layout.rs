@@ -36,7 +36,8 @@ impl CandidateList<'_> {
             let price = format!("{}, and a resharding", counted(nodes.into(), "more node"));
             self.add(overrides.map(|(path, count)| (path.to_owned(), count.to_string())).into(), price);
         } else if lacks_successor || self.has_phase(DownCause::NoReplicas) {
-            self.add(with_another_replica(cluster), counted(cluster.masters.into(), "more node"));
+            let masters = masters_with_fewest_replicas(cluster);
+            self.add(with_another_replica(cluster, &masters), counted(masters.len(), "more node"));
         }
     }
 
@@ -68,20 +69,43 @@ impl CandidateList<'_> {
     }
 }
 
-/// One more replica for each master. Lists that name every node, or its zone, grow with it.
-fn with_another_replica(cluster: &Cluster) -> Overrides {
-    let list = |items: Vec<String>| format!("[\"{}\"]", items.join("\",\""));
+/// The masters that have fewer replicas than `replicas` says, or else all.
+fn masters_with_fewest_replicas(cluster: &Cluster) -> Vec<String> {
     let members = cluster.members();
-    let masters = &members[..cluster.masters.into()];
-    let mut overrides = vec![("replicas".to_owned(), (cluster.replicas + 1).to_string())];
+    let masters = Vec::from_iter(members[..cluster.masters.into()].iter().map(|it| it.name.clone()));
+    let is_short = |master: &&String| {
+        members.iter().filter(|it| it.role == MemberRole::Replica((*master).clone())).count()
+            < cluster.replicas.into()
+    };
+    let has_own_layout = cluster
+        .names
+        .iter()
+        .skip(masters.len())
+        .all(|name| cluster.node(name).is_some_and(|it| it.replica_of.is_some()));
+    let short = Vec::from_iter(masters.iter().filter(is_short).cloned());
+    if short.is_empty() || cluster.names.is_empty() || !has_own_layout { masters } else { short }
+}
+
+/// One more replica for each of these masters. Lists that name every node, or its zone, grow with it.
+fn with_another_replica(cluster: &Cluster, masters: &[String]) -> Overrides {
+    let list = |items: Vec<String>| format!("[\"{}\"]", items.join("\",\""));
+    let size = cluster.size() as usize + masters.len();
+    let replicas = size.div_ceil(cluster.masters.into()) - 1;
+    let mut overrides = vec![("replicas".to_owned(), replicas.to_string())];
     if !cluster.names.is_empty() {
-        let added = masters.iter().map(|it| format!("{}-replica-{}", it.name, cluster.replicas + 1));
-        overrides.push(("names".to_owned(), list(cluster.names.iter().cloned().chain(added).collect())));
+        let added = Vec::from_iter(masters.iter().map(|it| format!("{it}-replica-{replicas}")));
+        overrides.push(("names".to_owned(), list([&cluster.names[..], &added].concat())));
+        if masters.len() < cluster.masters.into() {
+            let node = |(name, master)| {
+                ("nodes.+".to_owned(), format!(r#"{{"name":"{name}","replica-of":"{master}"}}"#))
+            };
+            overrides.extend(added.iter().zip(masters).map(node));
+        }
     }
     if let Some(Zones::Named(zones)) = &cluster.zones
         && let Some(placement) = Placement::of(cluster)
     {
-        let added = masters.iter().map(|master| placement.zone_for_replica(&master.name));
+        let added = masters.iter().map(|master| placement.zone_for_replica(master));
         overrides.push(("zones".to_owned(), list(zones.iter().cloned().chain(added).collect())));
     }
     overrides

@@ -40,13 +40,35 @@ impl Search<'_, '_> {
                 if !(self.harm.is_in)(&run) {
                     // Otherwise it only leads up to a later command, as a MEET does to the FORGET for the new node.
                     if self.commands.iter().all(|(_, later)| has_begun(&run, later)) {
-                        self.commands.insert(0, (series, withholding));
+                        let needed = self.narrowed_to_last(series, withholding)?;
+                        self.commands.insert(0, needed);
                     }
                     break;
                 }
             }
         }
         Ok(())
+    }
+
+    /// A rollout gives the same order for one node after another, and only the last one may do the harm.
+    fn narrowed_to_last(
+        &mut self,
+        mut series: NeededCommand,
+        mut withholding: Withholding,
+    ) -> Result<(NeededCommand, Withholding), OutOfBudget> {
+        let all = &self.experiments.original.summary.faults[series.fault].interventions;
+        let times = Vec::from_iter(series.interventions.iter().map(|it| all[*it].at_ns));
+        if let Some(last) = (1..times.len()).rfind(|index| times[*index] - times[index - 1] > CLOSE_NS) {
+            let later = Withholding { period: times[last]..withholding.period.end, ..withholding.clone() };
+            if self
+                .run_without(&later, &self.all.clone(), self.seed)?
+                .is_some_and(|run| !(self.harm.is_in)(&run))
+            {
+                series.interventions.drain(..last);
+                withholding = later;
+            }
+        }
+        Ok((series, withholding))
     }
 
     /// Withholds each series from the experiments with other seeds that have the harm, and drops those that were only luck.

@@ -73,7 +73,7 @@ impl PlatformSockets {
                     *version = reply.selected_version().unwrap_or(*version);
                     reply.write_resp(*version, &mut replies);
                 }
-                Ok(None) => return (!replies.is_empty()).then(|| Input::Data(socket, replies)),
+                Ok(None) => return (!replies.is_empty()).then_some(Input::Data(socket, replies)),
                 Err(_) => return Some(Input::EndOfStream(socket)),
             }
         }
