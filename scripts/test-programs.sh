@@ -77,7 +77,7 @@ controller() {
   PATH=$PWD/python/bin:$PATH "$RCSIM" "$1" pods.json --allow-exec "${@:2}" >report 2>&1
 }
 controller explore --seeds 8 || { cat report && exit 1; }
-if COLUMNS=1000 controller run --seed SEED --set timeline.operator.exec.+=hasty ||
+if COLUMNS=1000 controller run --seed 18 --set timeline.operator.exec.+=hasty ||
   ! grep --quiet '^  cause .*operator sends CLUSTER FORGET' report; then
   cat report && exit 1
 fi
