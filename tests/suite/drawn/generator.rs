@@ -218,6 +218,9 @@ impl Generator {
             ("timeline-entry", "sh") => json!(commands::draw(commands::SCRIPTS, layout, random)),
             ("timeline-entry", "pre-stop") | ("readiness-probe", "sh") => schema["examples"][0].clone(),
             ("timeline-entry", "types") => json!(["yes"]),
+            ("cluster", "before-start") => {
+                json!(random.pick(&["true", "grep -q myself,master nodes.conf && sleep 1; true"]))
+            }
             ("timeline-entry", "command") => commands::command(&commands::draw_raw(layout, random)),
             ("timeline-entry", "pause") if random.percent(15) => json!(random.pick(&["c1", "op1", "it"])),
             ("timeline-entry", "crash") if random.percent(10) => json!(random.pick(&["cli", "op1", "it"])),

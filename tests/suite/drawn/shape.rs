@@ -21,6 +21,7 @@ pub(super) fn frequency(owner: &str, key: &str) -> u32 {
         ("timeline-entry", "origin" | "part-of") | ("scenario", "exercise") => 0,
         ("client", "workload" | "profile" | "rate" | "keys") => 100,
         ("client", "password") => 2,
+        ("cluster", "before-start") => 5,
         ("client", "pacing" | "burst" | "wait") => 12,
         ("timeline-entry", "for" | "times") => 85,
         ("timeline-entry", "id" | "as" | "disk") | ("nemesis-faults", _) => 40,
