@@ -18,6 +18,9 @@ const CAUSES_SHOWN: usize = 3;
 const RISKS_SHOWN: usize = 7;
 /// Without `-v`, so many situations are compared before and after the changes.
 const GAINS_SHOWN: usize = 4;
+/// A smaller difference between two runs may be luck.
+const CLEAR_WRITES: u64 = 10;
+const CLEAR_NS: u64 = 1_000_000_000;
 
 /// The heading under which a risk is listed.
 pub(super) fn group(risk: &Risk) -> &'static str {
@@ -116,8 +119,20 @@ pub(super) fn gains<'r>(review: &'r Review<'_>, advice: &'r ReviewAdvice) -> Vec
             advice.risks.iter().find(|it| it.situation.scenario.name == before.situation.scenario.name)?,
         ))
     };
-    let shown = |risk: &Risk| (risk.worst().standing, cells(risk.worst().figures));
-    review.risks.iter().filter_map(pair).filter(|(before, after)| shown(before) != shown(after)).collect()
+    review.risks.iter().filter_map(pair).filter(|(before, after)| differs_clearly(before, after)).collect()
+}
+
+/// Any change shifts the timing a little, which is no effect of it.
+fn differs_clearly(before: &Risk, after: &Risk) -> bool {
+    let [old, new] = [before, after].map(|risk| risk.worst().figures);
+    let is_far = |one: u64, other: u64, least: u64| one.abs_diff(other) >= least.max(one.max(other) / 5);
+    before.worst().standing != after.worst().standing
+        || old.stays_down != new.stays_down
+        || is_far(old.lost_keys, new.lost_keys, 1)
+        || is_far(old.lost_writes, new.lost_writes, CLEAR_WRITES)
+        || !old.stays_down
+            && (is_far(old.down_ns, new.down_ns, CLEAR_NS)
+                || is_far(old.unserved_ns, new.unserved_ns, CLEAR_NS))
 }
 
 /// What the cluster with all changes still suffers from.

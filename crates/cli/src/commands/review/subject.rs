@@ -235,9 +235,13 @@ fn clients(
     assumed: &mut Vec<String>,
 ) -> Option<(String, String)> {
     let mut client = json!({ "name": "app", "rate": CLIENT_RATE });
+    // The scenario has only a placeholder for a typed password, which is read again together with these clients.
+    let typed = arguments.set.iter().rfind(|it| it.0 == "cluster.settings.requirepass");
     let mut settings =
         scenario.cluster.settings.iter().chain(scenario.cluster.nodes.iter().flat_map(|it| &it.settings));
-    if let Some((_, password)) = settings.rfind(|it| it.0 == "requirepass" && !it.1.is_empty()) {
+    if let Some((_, password)) =
+        typed.or(settings.rfind(|it| it.0 == "requirepass")).filter(|it| !it.1.is_empty())
+    {
         client["password"] = json!(password);
     }
     let of_profile = |profile: &String| {
