@@ -46,9 +46,11 @@ pub(crate) fn review(arguments: &ReviewArguments, terminal: &Terminal) -> Result
     let cluster = ReviewedCluster::read(arguments, terminal)?;
     let situations = situations::all(&cluster.scenario).map_err(|text| CommandError::from_lines(&text))?;
     let search = situations::search(&cluster.scenario).map_err(|text| CommandError::from_lines(&text))?;
+    let quiet =
+        situations::without_fault(&cluster.scenario).map_err(|text| CommandError::from_lines(&text))?;
     let first_seed = arguments.seed.unwrap_or(1);
     if let Some(name) = &arguments.print {
-        let all = Vec::from_iter(situations.iter().chain([&search]));
+        let all = Vec::from_iter(situations.iter().chain([&search, &quiet]));
         terminal.scenario(&with_seed(named(&all, name)?, first_seed).to_json())?;
         return Ok(Exit::Done);
     }
@@ -61,6 +63,7 @@ pub(crate) fn review(arguments: &ReviewArguments, terminal: &Terminal) -> Result
     let show_progress = |text| spinner.update_or_log(text);
     let bench =
         ReviewBench::new(&cluster.scenario, first_seed, &|| !interrupt::was_pressed(), &show_progress);
+    check_health(&bench.try_all("no fault", vec![quiet]), arguments)?;
     let mut risks = bench.try_all("situations", situations);
     let search = bench.try_all("search", vec![search]).pop();
     let advice = changes::find(&|overrides| cluster.changed(overrides), &risks, &bench);
@@ -84,6 +87,24 @@ pub(crate) fn review(arguments: &ReviewArguments, terminal: &Terminal) -> Result
         _ => terminal.result(&report::text(&review, terminal))?,
     }
     Ok(Exit::Judged(review.verdict()))
+}
+
+/// Otherwise every situation would be blamed for the same trouble.
+fn check_health(quiet: &[Risk], arguments: &ReviewArguments) -> Result<(), CommandError> {
+    match quiet.iter().find(|it| it.harmed_runs() > 0) {
+        Some(risk) => Err(CommandError::Message(format!(
+            "the cluster is not healthy even without a fault: {}; to see more, run: {}",
+            report::cause(&risk.worst().run),
+            command_of(arguments, risk)
+        ))),
+        None => Ok(()),
+    }
+}
+
+fn command_of(arguments: &ReviewArguments, risk: &Risk) -> String {
+    let mut words = arguments.words();
+    words.extend(["--print".to_owned(), risk.situation.name.clone()]);
+    format!("{} | rcsim run - --seed {}", shell::command(&words), risk.worst().run.seed)
 }
 
 fn named<'s>(all: &[&'s Situation], name: &str) -> Result<&'s Situation, CommandError> {
@@ -126,9 +147,7 @@ impl Review<'_> {
 
     /// The command that repeats the worst run of a risk.
     fn command(&self, risk: &Risk) -> String {
-        let mut words = self.arguments.words();
-        words.extend(["--print".to_owned(), risk.situation.name.clone()]);
-        format!("{} | rcsim run - --seed {}", shell::command(&words), risk.worst().run.seed)
+        command_of(self.arguments, risk)
     }
 
     /// The command that reviews the cluster with the advised changes.

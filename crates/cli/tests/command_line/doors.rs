@@ -73,6 +73,8 @@ fn agreed_exit_code(scenario: &Value, seed: u64) -> (i32, String) {
     let messages = shrunk.stderr.split_whitespace().collect::<Vec<_>>().join(" ");
     let is_right = match code {
         0 => !messages.contains("inconclusive"),
+        // A harm can be shrunk, but no other reason for being inconclusive.
+        5 if shrunk.code == 0 => rcsim_reading(&shrunk.stdout, &["run", "-", "-q"]).code == 5,
         5 => shrunk.code == 2 && messages.contains("is inconclusive"),
         _ => shrunk.code == 0,
     };

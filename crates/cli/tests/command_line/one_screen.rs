@@ -98,7 +98,7 @@ fn a_failing_seed_has_its_cause_and_each_fact_once() {
     assert!(!report.contains("nemesis-1") && report.contains("4 other faults are not shown"), "{report}");
     assert_matches(&ended.row("cause"), r"^n3 is killed .*\[nemesis-5-crash\], and restarted \S+ later$");
     assert_matches(&ended.row("how"), "n3 came back empty.*its replica n6");
-    assert!(ended.row("what helps").starts_with("--set appendonly=yes: this run then loses "), "{report}");
+    assert!(ended.row("what helps").starts_with("--set appendonly=yes: this run then passes"), "{report}");
     let whole = run_text(RANDOM_FAULTS, &["--seed", "7", "-v"]).stdout;
     for section in ["findings", "expectations", "failovers", "clients", "lost writes", "cost of each fault"] {
         assert!(whole.contains(&format!("\n{section}\n")), "no {section} in\n{whole}");

@@ -49,6 +49,7 @@ fn workplace(name: &str) -> PathBuf {
             &node_table().replace(" master - 0 0 3 connected", " master,fail - 0 0 3 disconnected"),
         ),
         ("compose.yml", &with_password),
+        ("unsynced.yml", &with_password.replace(" --masterauth hunter2xyz", "")),
         ("slow.json", r#"{ "name": "x", "cluster": { "settings": { "cluster-node-timeout": "15s" } } }"#),
         ("notes.txt", "buy milk\n"),
     ] {
@@ -124,6 +125,17 @@ fn an_accepted_harm_passes_and_another_one_still_fails() {
 
 #[test]
 #[ignore = "slow"]
+fn a_failover_after_a_mere_stall_is_named() {
+    let folder = workplace("review-stall");
+    let is_named = |timeout: &str| {
+        let found = review(&folder, &format!("durable.conf --set cluster-node-timeout={timeout}"), 0);
+        found["risks"].to_string().contains("its master had only stalled")
+    };
+    assert_eq!(["1s", "5s"].map(is_named), [true, false]);
+}
+
+#[test]
+#[ignore = "slow"]
 fn the_cluster_of_a_compose_file_is_reviewed_without_showing_its_password() {
     let folder = workplace("review-compose");
     let ended = bash(&folder, &format!("rcsim review compose.yml {SMALL} --save saved; cat saved/*"), 0);
@@ -140,6 +152,7 @@ fn a_wrong_or_contradictory_input_is_refused() {
         ("durable.conf slow.json", "different values for cluster-node-timeout"),
         ("nodes.txt compose.yml", "both say which nodes there are"),
         ("broken.txt", "`rcsim doctor broken.txt`"),
+        ("unsynced.yml", "not healthy even without a fault"),
         ("notes.txt", "notes.txt is no redis.conf"),
         ("nodes.txt --zone a=cache-1,cache-9", "there is no node \"cache-9\""),
         ("nodes.txt --zone a=cache-1 --zone b=cache-1", "cache-1 is in both a and b"),

@@ -336,7 +336,7 @@ fn reruns_tell_causes_from_entries_that_only_coincide() {
 fn a_harm_may_need_no_single_entry_or_none_at_all() {
     let pause = command("n1", "CLIENT PAUSE 5000 ALL");
     let twice = scenario(json!({}), json!([pause, pause, command("n2", "PING")]));
-    assert_says(&twice, &[], &["a second way to it"], &["PING"]);
+    assert_says(&twice, &[], &["second way:", "[command-1]", "[command-2]"], &["PING"]);
     let slow = json!([{ "at": "1s", "network": { "between": ["n1", "n4"], "latency": "1ms" }, "for": "8s" }]);
     let looping = scenario(json!({ "repl-timeout": 2 }), slow);
     assert_says(&looping, &[], &["it needs no fault", "repl-timeout"], &["degraded"]);

@@ -9,7 +9,7 @@ use rcsim_scenario::{Cluster, NodeOverride, Scenario, SlotRange};
 
 use crate::commands::doctor::only_cluster;
 use crate::exit::CommandError;
-use crate::input::arguments::{ComposeFileArguments, ScenarioArguments};
+use crate::input::arguments::{ComposeFileArguments, ReviewArguments, ScenarioArguments};
 use crate::input::source::{self, ScenarioSource};
 use crate::output::terminal::Terminal;
 
@@ -26,12 +26,12 @@ pub(super) struct OwnerFiles {
 }
 
 impl OwnerFiles {
-    pub(super) fn read(files: &[String], terminal: &Terminal) -> Result<OwnerFiles, CommandError> {
+    pub(super) fn read(arguments: &ReviewArguments, terminal: &Terminal) -> Result<OwnerFiles, CommandError> {
         let mut redis_conf: Option<ScenarioSource> = None;
         let mut described: Option<ScenarioSource> = None;
         let mut tables = Input::default();
         let mut table_names = Vec::new();
-        for file in files {
+        for file in &arguments.files {
             let source = if Path::new(file).is_dir() {
                 source::find(Some(file))
             } else {
@@ -52,8 +52,10 @@ impl OwnerFiles {
         }
 
         let mut assumed = Vec::new();
-        let scenario =
-            described.as_ref().map(|it| read_description(it, &mut assumed, terminal)).transpose()?;
+        let scenario = described
+            .as_ref()
+            .map(|it| read_description(it, arguments, &mut assumed, terminal))
+            .transpose()?;
         let mut scenario = scenario.unwrap_or_else(|| Scenario::named("your cluster"));
         if let Some(name) = table_names.first() {
             let recorded = recorded_cluster(tables, name, terminal)?;
@@ -103,12 +105,17 @@ fn path_of_conf(source: ScenarioSource) -> Result<String, CommandError> {
 
 fn read_description(
     source: &ScenarioSource,
+    arguments: &ReviewArguments,
     assumed: &mut Vec<String>,
     terminal: &Terminal,
 ) -> Result<Scenario, CommandError> {
     let is_scenario = source.text.trim_start().starts_with(['{', '/'])
         && Path::new(&source.name).extension().is_none_or(|it| it == "json" || it == "jsonc");
-    let compose = ComposeFileArguments { create: !is_scenario, ..ComposeFileArguments::default() };
+    let compose = ComposeFileArguments {
+        create: !is_scenario,
+        cluster: arguments.cluster.clone(),
+        ..ComposeFileArguments::default()
+    };
     let source = source::readable(source.clone(), &compose, terminal)?;
     assumed.extend(source.imported.iter().flat_map(|it| it.conditions.clone()));
     let (mut scenario, _) = source::for_many_seeds(&source, &ScenarioArguments::default(), terminal)?;

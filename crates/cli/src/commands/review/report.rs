@@ -1,6 +1,6 @@
 //! A review in words, for the terminal and for the page.
 
-use rcsim_observe::{Summary, Verdict};
+use rcsim_observe::{ActionKind, EventKind, Summary, Verdict};
 use rcsim_protocol::phrases::{agreeing, counted, counted_with_commas};
 use rcsim_report::answer::{self, AnswerRow};
 use rcsim_report::table::{Align, table};
@@ -28,7 +28,7 @@ pub(super) fn group(risk: &Risk) -> &'static str {
         (SituationKind::Everyday, Standing::Harmed) => "harms that this cluster could avoid",
         (SituationKind::Everyday, Standing::Undecided) => "not decided",
         (SituationKind::Everyday, Standing::Accepted) => "harms that you accept",
-        (SituationKind::Everyday, Standing::Unharmed) => "costs that Redis cannot avoid, only reduce",
+        (SituationKind::Everyday, Standing::Unharmed) => "costs without a lasting harm",
         _ => "combinations, which do not decide the verdict",
     }
 }
@@ -57,6 +57,15 @@ pub(super) fn cause(run: &Summary) -> String {
     let needs_reason = run.verdict != Verdict::Passed && (how.is_empty() || has_missed_limit);
     let mut clauses = Vec::from_iter(needs_reason.then(|| VerdictText::of(run).short_sentence(run)));
     clauses.extend(how);
+    let failed_probes = run.coverage.get(EventKind::ProbeFailed.name());
+    clauses.extend(
+        failed_probes
+            .map(|count| format!("the liveness probe failed {}", counted_with_commas(*count, "attempt"))),
+    );
+    clauses.extend(
+        has_needless_failover(run)
+            .then(|| "a replica took over, although its master had only stalled".to_owned()),
+    );
 
     if run.verdict == Verdict::Passed {
         let has_lost = !run.losses.is_empty() || !run.impact.data_losses.is_empty();
@@ -66,6 +75,11 @@ pub(super) fn cause(run: &Summary) -> String {
         clauses.extend(costs.filter_map(|row| row.lines.into_iter().nth(1)));
     }
     clauses.join("; ")
+}
+
+fn has_needless_failover(run: &Summary) -> bool {
+    let is_stall = |fault: usize| run.faults[fault].kind == Some(ActionKind::Pause);
+    run.impact.faults.iter().any(|it| it.failovers > 0 && is_stall(it.fault))
 }
 
 /// The names of the harms of a run, as `--accept` takes them.
@@ -204,7 +218,8 @@ fn risk_table(review: &Review<'_>, is_short: bool, width: usize) -> Vec<String> 
 
             let decides =
                 risk.situation.kind == SituationKind::Everyday && worst.standing >= Standing::Undecided;
-            let has_cause = !is_short || decides && causes < CAUSES_SHOWN;
+            let has_cause =
+                !is_short || decides && causes < CAUSES_SHOWN || has_needless_failover(&worst.run);
             causes += usize::from(has_cause);
             let harms = harms(&worst.run).into_iter().map(|it| format!(" [{it}]"));
             let note = cause(&worst.run) + &String::from_iter(harms);

@@ -1,6 +1,7 @@
 //! The cluster under review: the owner's files, the options, and the values that had to be assumed.
 
 use std::collections::BTreeSet;
+use std::net::IpAddr;
 
 use rcsim_explore::review::changes::Overrides;
 use rcsim_explore::review::settings_of;
@@ -34,7 +35,7 @@ impl ReviewedCluster {
         terminal: &Terminal,
     ) -> Result<ReviewedCluster, CommandError> {
         let OwnerFiles { scenario, redis_conf, has_layout, mut assumed } =
-            OwnerFiles::read(&arguments.files, terminal)?;
+            OwnerFiles::read(arguments, terminal)?;
         let mut scenario = without_faults(scenario, terminal);
         scenario.accept.extend(arguments.accept.iter().cloned());
         arguments.zones.apply(&mut scenario.cluster)?;
@@ -168,7 +169,12 @@ fn machines_as_zones(cluster: &mut Cluster) -> Option<String> {
     let members = cluster.members().into_iter().take(cluster.size() as usize);
     let addresses: Vec<_> = members.map(|it| cluster.node(&it.name)?.address).collect::<Option<_>>()?;
     let machines = BTreeSet::from_iter(&addresses);
-    if !cluster.nodes_by_zone().is_empty() || [1, addresses.len()].contains(&machines.len()) {
+    // An import takes addresses from 198.18.0.0/15 for nodes whose machine it does not know.
+    let is_stand_in = |it: &IpAddr| matches!(it, IpAddr::V4(ip) if matches!(ip.octets(), [198, 18 | 19, ..]));
+    if !cluster.nodes_by_zone().is_empty()
+        || addresses.iter().any(is_stand_in)
+        || [1, addresses.len()].contains(&machines.len())
+    {
         return None;
     }
     cluster.zones = Some(Zones::Named(

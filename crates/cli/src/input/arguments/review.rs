@@ -40,6 +40,9 @@ pub(crate) struct ReviewArguments {
     /// Override a value of the cluster, such as version=valkey-9.1, masters=6 or appendonly=yes; repeatable
     #[arg(long, value_name = "PATH=VALUE", value_parser = assignment)]
     pub(crate) set: Vec<(String, String)>,
+    /// If a compose file has several clusters, review the one that contains this service
+    #[arg(long, value_name = "SERVICE")]
+    pub(crate) cluster: Option<String>,
     /// The first seed of each situation [default: 1]
     #[arg(long, value_parser = seed, env = "RCSIM_SEED")]
     pub(crate) seed: Option<u64>,
@@ -69,6 +72,7 @@ impl ReviewArguments {
             ("--zone", Vec::from_iter(self.zones.zone.iter().map(pair))),
             ("--data", Vec::from_iter(self.data.map(|it| it.to_string()))),
             ("--writes", Vec::from_iter(self.writes.map(|it| it.to_string()))),
+            ("--cluster", Vec::from_iter(self.cluster.clone())),
             ("--client", self.client.clone()),
             ("--accept", self.accept.clone()),
             ("--set", Vec::from_iter(self.set.iter().map(pair))),

@@ -27,7 +27,7 @@ impl World {
     /// If a cache, a counter or an index is wrong.
     pub fn assert_bookkeeping(&self) {
         if cfg!(debug_assertions) {
-            (0..=self.io.directory.node_count()).for_each(|turn| _ = self.recount(turn));
+            (0..=self.io.directory.node_count()).for_each(|turn| _ = recount(self, turn));
         }
     }
 
@@ -35,27 +35,27 @@ impl World {
     pub(super) fn recount_if_due(&mut self) {
         match self.recounts {
             Recounts { events_to_skip: 0, turn } => {
-                let events_to_skip = (FIXED_ITEMS + self.recount(turn)).saturating_mul(EVENTS_PER_ITEM);
+                let events_to_skip = (FIXED_ITEMS + recount(self, turn)).saturating_mul(EVENTS_PER_ITEM);
                 self.recounts =
                     Recounts { events_to_skip, turn: (turn + 1) % (self.io.directory.node_count() + 1) };
             }
             _ => self.recounts.events_to_skip -= 1,
         }
     }
+}
 
-    /// Returns the number of items recounted.
-    #[cold]
-    fn recount(&self, turn: u32) -> usize {
-        let World { io, hosts, clients, triggers, ledger, faults, .. } = self;
-        if turn < io.directory.node_count() {
-            return hosts[Place(turn)].assert_bookkeeping(io);
-        }
-        triggers.assert_bookkeeping();
-        io.assert_bookkeeping()
-            + clients.assert_bookkeeping()
-            + ledger.assert_bookkeeping(io)
-            + faults.assert_bookkeeping(io)
+/// Returns the number of items recounted.
+#[cold]
+fn recount(world: &World, turn: u32) -> usize {
+    let World { io, hosts, clients, triggers, ledger, faults, .. } = world;
+    if turn < io.directory.node_count() {
+        return hosts[Place(turn)].assert_bookkeeping(io);
     }
+    triggers.assert_bookkeeping();
+    io.assert_bookkeeping()
+        + clients.assert_bookkeeping()
+        + ledger.assert_bookkeeping(io)
+        + faults.assert_bookkeeping(io)
 }
 
 #[cfg(all(test, debug_assertions))]

@@ -39,8 +39,8 @@ impl EventHandler for World {
             WorldEvent::Process { place, incarnation, wakeup } => {
                 self.wake_process(place, incarnation, wakeup, schedule)
             }
-            WorldEvent::Boot { place, incarnation } => self.handle_boot(place, incarnation, schedule),
-            WorldEvent::Orders => self.handle_orders(schedule),
+            WorldEvent::Boot { place, incarnation } => handle_boot(self, place, incarnation, schedule),
+            WorldEvent::Orders => handle_orders(self, schedule),
             WorldEvent::Client(client) => self.clients.wake_client(client, &mut self.io, schedule),
             WorldEvent::Program { terminal, incarnation } => {
                 let (_, mut cx) = self.split_into_parts(schedule);
@@ -92,19 +92,19 @@ impl EventHandler for World {
     }
 }
 
+#[inline(never)]
+fn handle_boot(world: &mut World, place: Place, incarnation: u32, schedule: &mut Schedule) {
+    let (faults, mut cx) = world.split_into_parts(schedule);
+    faults.boot(place, incarnation, &mut cx);
+}
+
+#[inline(never)]
+fn handle_orders(world: &mut World, schedule: &mut Schedule) {
+    let (faults, mut cx) = world.split_into_parts(schedule);
+    faults.carry_out_orders(&mut cx);
+}
+
 impl World {
-    #[inline(never)]
-    fn handle_boot(&mut self, place: Place, incarnation: u32, schedule: &mut Schedule) {
-        let (faults, mut cx) = self.split_into_parts(schedule);
-        faults.boot(place, incarnation, &mut cx);
-    }
-
-    #[inline(never)]
-    fn handle_orders(&mut self, schedule: &mut Schedule) {
-        let (faults, mut cx) = self.split_into_parts(schedule);
-        faults.carry_out_orders(&mut cx);
-    }
-
     /// Borrows the list of faults separately from the parts that faults and programs act on, so that both can change.
     pub(super) fn split_into_parts<'a>(
         &'a mut self,

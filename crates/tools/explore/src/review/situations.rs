@@ -78,6 +78,16 @@ pub fn all(cluster: &Scenario) -> Result<Vec<Situation>, String> {
     list.all.into_iter().collect()
 }
 
+/// The cluster by itself, which must be healthy before a fault can tell anything.
+///
+/// # Errors
+/// The cluster is invalid.
+pub fn without_fault(cluster: &Scenario) -> Result<Situation, String> {
+    let plain = Scenario { expect: Vec::new(), ..cluster.clone() };
+    let scenario = with_keys(&plain, &json!({ "name": "no fault", "until": seconds(CALM_S) }))?;
+    Ok(Situation { name: "no-fault".to_owned(), kind: SituationKind::Everyday, scenario })
+}
+
 /// The search for unknown bugs on this cluster.
 ///
 /// # Errors

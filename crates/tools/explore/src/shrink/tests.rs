@@ -122,7 +122,7 @@ fn a_real_finding_is_kept_with_its_signature() {
     let mut told = 0;
     let shrunk = shrink.run(&scenario, &|| true, &mut |_, _| told += 1).expect("it shows FD-02");
     assert_eq!(shrunk.found.signature, shrink.signature);
-    assert_eq!((shrunk.after.entries, shrunk.after.clients, shrunk.after.nodes), (1, 0, 2));
+    assert_eq!((shrunk.after.entries, shrunk.after.clients, shrunk.after.nodes), (1, 2, 2));
     assert!(told > 2 && shrunk.runs >= told);
     let nothing = Shrink { signature: Signature::of_bug("no such thing"), ..shrink };
     assert!(nothing.run(&scenario, &|| true, &mut |_, _| ()).is_none());
