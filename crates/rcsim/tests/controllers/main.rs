@@ -81,6 +81,23 @@ fn an_order_that_does_harm_is_named_as_the_cause() {
 }
 
 #[test]
+fn of_a_series_of_orders_only_the_harmful_last_one_is_named() {
+    let cluster = cluster().client(ClientSpec::named("app")).controller(|platform| async move {
+        for order in ["crash n4 for 1s", "crash n2 n5 for 8s"] {
+            platform.sleep(3 * SECOND).await;
+            platform.order(order).await;
+        }
+        watch(platform).await;
+    });
+    let faults = lasting_at_most(timelines(&[Family::Pause], 1..=1), Duration::from_millis(200));
+    let property = Property::new(cases_of(cluster.until(20 * SECOND), faults)).cases(1);
+
+    let report = property.recovers_within(5 * SECOND).must_fail().unwrap().to_string();
+    let report = Vec::from_iter(report.split_whitespace()).join(" ");
+    assert!(report.contains("cause controller orders `crash n2 n5 for 8s` at T+06.0"), "{report}");
+}
+
+#[test]
 fn an_order_that_no_platform_has_fails_the_case() {
     let cluster = cluster().controller(|platform| async move { platform.order("partition n1").await });
     let report = Property::new(cases_of(cluster, deaths(1..=1))).cases(1).run().unwrap_err().to_string();
