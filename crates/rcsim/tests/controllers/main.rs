@@ -98,6 +98,27 @@ fn of_a_series_of_orders_only_the_harmful_last_one_is_named() {
 }
 
 #[test]
+fn a_step_that_only_lets_a_rollout_continue_is_not_named() {
+    let cluster = cluster().client(ClientSpec::named("app")).controller(|platform| async move {
+        for order in ["crash n5", "restart n5"] {
+            platform.sleep(SECOND).await;
+            platform.order(order).await;
+        }
+        platform.sleep(SECOND).await;
+        if platform.nodes().await.iter().all(|pod| pod.is_alive) {
+            platform.order("crash n2 n5 for 8s").await;
+        }
+        watch(platform).await;
+    });
+    let faults = lasting_at_most(timelines(&[Family::Pause], 1..=1), Duration::from_millis(200));
+    let property = Property::new(cases_of(cluster.until(20 * SECOND), faults)).cases(1);
+
+    let report = property.recovers_within(5 * SECOND).must_fail().unwrap().to_string();
+    let report = Vec::from_iter(report.split_whitespace()).join(" ");
+    assert!(report.contains("cause controller orders `crash n2 n5 for 8s` at T+03.0"), "{report}");
+}
+
+#[test]
 fn an_order_that_no_platform_has_fails_the_case() {
     let cluster = cluster().controller(|platform| async move { platform.order("partition n1").await });
     let report = Property::new(cases_of(cluster, deaths(1..=1))).cases(1).run().unwrap_err().to_string();

@@ -21,12 +21,21 @@ const MOST_SERIES: usize = 8;
 /// A series is withheld until so many failovers could have ended.
 const FAILOVERS_WITHHELD: u64 = 2;
 
+/// A series without which the harm stays away.
+struct Prevention {
+    series: NeededCommand,
+    withholding: Withholding,
+    /// The run without it.
+    run: Summary,
+}
+
 impl Search<'_, '_> {
     /// Tries the user's whole run without each series.
     pub(super) fn find_commands(&mut self) -> Result<(), OutOfBudget> {
         let original = self.experiments.original;
         let delay_ns =
             FaultTimes::of(original.scenario).failover_ms().saturating_mul(FAILOVERS_WITHHELD * 1_000_000);
+        let mut needed = Vec::new();
         for (series, withheld) in series_before(original.summary, self.harm.at_ns) {
             if self.commands.iter().any(|(_, it)| (&it.entry, &it.verb) == (&withheld.entry, &withheld.verb))
             {
@@ -38,11 +47,8 @@ impl Search<'_, '_> {
                     continue;
                 };
                 if !(self.harm.is_in)(&run) {
-                    // Otherwise it only leads up to a later command, as a MEET does to the FORGET for the new node.
-                    if self.commands.iter().all(|(_, later)| has_begun(&run, later)) {
-                        let needed = self.narrowed_to_last(series, withholding)?;
-                        self.commands.insert(0, needed);
-                    }
+                    needed.push(self.narrowed_to_last(Prevention { series, withholding, run })?);
+                    self.commands = without_preludes(&mut needed);
                     break;
                 }
             }
@@ -51,24 +57,22 @@ impl Search<'_, '_> {
     }
 
     /// A rollout gives the same order for one node after another, and only the last one may do the harm.
-    fn narrowed_to_last(
-        &mut self,
-        mut series: NeededCommand,
-        mut withholding: Withholding,
-    ) -> Result<(NeededCommand, Withholding), OutOfBudget> {
-        let all = &self.experiments.original.summary.faults[series.fault].interventions;
-        let times = Vec::from_iter(series.interventions.iter().map(|it| all[*it].at_ns));
+    fn narrowed_to_last(&mut self, mut whole: Prevention) -> Result<Prevention, OutOfBudget> {
+        let all = &self.experiments.original.summary.faults[whole.series.fault].interventions;
+        let times = Vec::from_iter(whole.series.interventions.iter().map(|it| all[*it].at_ns));
         if let Some(last) = (1..times.len()).rfind(|index| times[*index] - times[index - 1] > CLOSE_NS) {
-            let later = Withholding { period: times[last]..withholding.period.end, ..withholding.clone() };
-            if self
-                .run_without(&later, &self.all.clone(), self.seed)?
-                .is_some_and(|run| !(self.harm.is_in)(&run))
+            let withholding = Withholding {
+                period: times[last]..whole.withholding.period.end,
+                ..whole.withholding.clone()
+            };
+            if let Some(run) = self.run_without(&withholding, &self.all.clone(), self.seed)?
+                && !(self.harm.is_in)(&run)
             {
-                series.interventions.drain(..last);
-                withholding = later;
+                whole.series.interventions.drain(..last);
+                return Ok(Prevention { series: whole.series, withholding, run });
             }
         }
-        Ok((series, withholding))
+        Ok(whole)
     }
 
     /// Withholds each series from the experiments with other seeds that have the harm, and drops those that were only luck.
@@ -109,6 +113,18 @@ impl Search<'_, '_> {
         let kept = self.with_given(suspects);
         self.experiments.run_withholding(withholding, &kept, seed, self.harm.end_ns)
     }
+}
+
+/// The series in order of time, apart from those that only lead up to a later one, as a MEET does to the FORGET for the new node.
+fn without_preludes(needed: &mut [Prevention]) -> Vec<(NeededCommand, Withholding)> {
+    needed.shared_sort_by_key(|it| it.withholding.period.start);
+    let mut kept = Vec::new();
+    for it in needed.iter().rev() {
+        if kept.iter().all(|(_, later)| has_begun(&it.run, later)) {
+            kept.insert(0, (it.series.clone(), it.withholding.clone()));
+        }
+    }
+    kept
 }
 
 /// Whether a run has such a series too, at about the same time.
