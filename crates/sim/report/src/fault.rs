@@ -51,7 +51,7 @@ pub(crate) fn started(ledger: Option<&FaultLedger>, number: u32, names: &Names) 
 fn of_request_fault(ledger: &FaultLedger, kind: ActionKind, execution: &FaultExecution) -> Option<String> {
     // A failover that times out has begun like any other, and the nodes record when they give it up.
     let has_begun = kind == ActionKind::Failover && !execution.targets.is_empty();
-    if let Some(obstacle) = execution.obstacle.as_ref().filter(|_| !has_begun) {
+    if !has_begun && let Some(obstacle) = &execution.obstacle {
         return Some(format!("{} is tried, and given up because {obstacle}", ledger.word()));
     }
     let says = ledger.says.as_deref().unwrap_or_default();

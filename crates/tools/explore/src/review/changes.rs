@@ -138,7 +138,8 @@ fn is_owners_choice(candidate: &Candidate) -> bool {
 
 /// Whether a harm is gone, or a cost has at least halved.
 fn helps(with: &SituationRun, without: &SituationRun) -> bool {
-    let (new, old) = (with.figures, without.figures);
+    let new = with.figures;
+    let old = without.figures;
     let is_shorter = !new.stays_down && (old.stays_down || 2 * new.down_ns < old.down_ns);
     with.standing < without.standing
         || with.standing == without.standing

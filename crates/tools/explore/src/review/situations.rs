@@ -277,7 +277,8 @@ impl SituationList<'_> {
         );
 
         let [source, target, ..] = &self.shards[..] else { return };
-        let (source, target) = (&source.master, &target.master);
+        let source = &source.master;
+        let target = &target.master;
         let cluster = &self.cluster.cluster;
         let own = cluster.node(source).into_iter().flat_map(|node| node.settings.clone());
         let all = Vec::from_iter(cluster.settings.iter().cloned().chain(own));
