@@ -63,8 +63,9 @@ pub(crate) fn describe(
     let first_fault_ns = harmful.filter_map(|(_, ledger)| ledger.first_start_ns()).min();
     let mut applications = world.applications().describe();
     for (application, tally) in applications.iter_mut().zip(tallies) {
-        // A controller can react to a fault without a request that fails.
-        let own_entries = faults.iter().filter(|it| it.targets().contains(&application.name));
+        // A controller can react to a fault without a request that fails. A program that uses keys is a client, and cannot.
+        let is_client = uses_keys(application);
+        let own_entries = faults.iter().filter(|it| !is_client && it.targets().contains(&application.name));
         let last_intervention_ns =
             own_entries.filter_map(|it| it.interventions.last()).map(|it| it.at_ns).max();
         application.has_met_fault = first_fault_ns.is_some()
@@ -81,16 +82,21 @@ pub(crate) fn describe(
 /// Takes the requests of controllers out of the figures. One that uses no key is no client, and it has to poll dead nodes.
 pub(crate) fn forget_polls(tallies: &mut [Tally], applications: &[Application], world: &World) {
     for (tally, application) in tallies.iter_mut().zip(applications) {
-        let uses_keys = || application.requests.all().iter().any(|it| it.keys().next().is_some());
         let asks_for_state = || {
             let mut commands = application.requests.all().iter().filter_map(LoggedRequest::command);
             commands.any(|it| it.is(0, "CLUSTER") || it.is(0, "INFO"))
         };
-        if world.scenario().controller_hosts().contains(&application.name) && !uses_keys() && asks_for_state()
+        if world.scenario().controller_hosts().contains(&application.name)
+            && !uses_keys(application)
+            && asks_for_state()
         {
             *tally = Tally::new(tally.client());
         }
     }
+}
+
+fn uses_keys(application: &Application) -> bool {
+    application.requests.all().iter().any(|it| it.keys().next().is_some())
 }
 
 /// The end of an idle connection earns no pass, but it can be the cause of a failure.
