@@ -173,13 +173,24 @@ fn a_healthy_import_keeps_its_names_and_takes_zones_and_data() {
     let mut scenario = object(&bash(&folder, import, 0));
     let cluster = &scenario["cluster"];
     assert_eq!(cluster["names"], json!(["cache-2", "cache-3", "cache-4", "cache-5", "cache-1"]));
-    assert_eq!(cluster["zones"], json!(["a", "b", "c", "c", "b"]));
+    let zones = Vec::from_iter(cluster["nodes"].as_array().unwrap().iter().map(|node| &node["zone"]));
+    assert_eq!(zones, ["a", "b", "c", "c", "b"]);
+
+    fs::write(folder.join("live.json"), scenario.to_string()).unwrap();
+    let sweep = bash(&folder, "rcsim explore live.json --seeds 2", 0);
+    assert!(sweep.stdout.contains("the scenario has no faults"), "{sweep:?}");
 
     scenario["data"] = json!({ "bytes": "4GB", "keys": 1000 });
     scenario["timeline"] = json!([{ "at": "1s", "crash": "cache-4" }]);
     scenario["expect"] = json!([{ "event": "promoted", "node": "cache-1" }]);
     fs::write(folder.join("live.json"), scenario.to_string()).unwrap();
     bash(&folder, "rcsim run live.json", 0);
+
+    // The owner lists the zones in the order of the pods, and the import has put the masters first.
+    for command in ["run live.json", "review nodes.txt"] {
+        let listed = bash(&folder, &format!(r#"rcsim {command} --set 'zones=["a","b","c","a","b"]'"#), 2);
+        assert!(listed.stderr.contains("--zone a=cache-2"), "{listed:?}");
+    }
 
     // Without the master of each replica, a short list of names is a slip.
     let slip = bash(&folder, "rcsim run live.json --set 'nodes=[]' --set zones=3", 2);

@@ -289,7 +289,10 @@ impl SweepReport<'_> {
             SweepStop::Interrupted => "so far (interrupted, exit code 130)".to_owned(),
             _ => format!("(exit code {})", ended.exit_code()),
         };
-        (style, format!("{word} {code}: {}", verdict::sentence(self.swept)))
+        let scenario = &self.description.scenario;
+        let is_quiet = scenario.nemesis.is_none() && scenario.timeline.is_empty();
+        let remark = if is_quiet { "; the scenario has no faults" } else { "" };
+        (style, format!("{word} {code}: {}{remark}", verdict::sentence(self.swept)))
     }
 
     fn verdict(&self) -> Vec<String> {

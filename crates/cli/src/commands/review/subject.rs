@@ -6,7 +6,7 @@ use std::net::IpAddr;
 use rcsim_explore::review::changes::Overrides;
 use rcsim_explore::review::settings_of;
 use rcsim_protocol::phrases::counted;
-use rcsim_scenario::{Bandwidth, Cluster, Expectation, Scenario, Size, Zones, whole_path};
+use rcsim_scenario::{Bandwidth, Cluster, Expectation, Scenario, Size, whole_path};
 use serde_json::json;
 
 use super::files::OwnerFiles;
@@ -177,10 +177,9 @@ fn machines_as_zones(cluster: &mut Cluster) -> Option<String> {
     {
         return None;
     }
-    cluster.zones = Some(Zones::Named(
-        addresses.iter().map(|it| format!("host-{it}").replace(['.', ':'], "-")).collect(),
-    ));
-    cluster.nodes.iter_mut().for_each(|node| node.address = None);
+    for node in &mut cluster.nodes {
+        node.zone = node.address.take().map(|it| format!("host-{it}").replace(['.', ':'], "-"));
+    }
     Some("each machine is a zone (--zone)".to_owned())
 }
 

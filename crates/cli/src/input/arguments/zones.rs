@@ -2,7 +2,7 @@
 
 use clap::Args;
 use rcsim_protocol::phrases::enumerated;
-use rcsim_scenario::{Cluster, Zones, is_name};
+use rcsim_scenario::{Cluster, is_name};
 
 use super::values::assignment;
 use crate::exit::CommandError;
@@ -54,8 +54,10 @@ impl ZoneArguments {
         if !missing.is_empty() {
             return error(format!("every node needs a zone; add {}", listed(&missing)));
         }
-        cluster.zones = Some(Zones::Named(zones.into_iter().flatten().cloned().collect()));
-        cluster.nodes.iter_mut().for_each(|node| node.zone = None);
+        cluster.zones = None;
+        for (name, zone) in names.iter().zip(zones.into_iter().flatten()) {
+            cluster.set_zone(name, zone.clone());
+        }
         Ok(())
     }
 }

@@ -26,6 +26,9 @@ object! {
         /// Names for the masters and replicas, in order, instead of `n1`, `n2`, …. If shards differ in size, list only the
         /// replicas that exist, and give each its `replica-of`.
         pub names: Vec<String> = with_default("names", "[]", r#"["redis-1", "redis-2", "redis-3"]"#).of(NAMES),
+        /// rcsim sets this if it has read the nodes from a real cluster, and has chosen their order itself. `zones` then
+        /// cannot be a list; give each node its `zone` instead.
+        pub imported: Option<bool> = optional("imported", "true"),
         /// The number of empty nodes (`e1`, `e2`, …) that run but are not members of the cluster.
         pub extra: u16 = with_default("extra", "0", "1").of(ValueKind::Whole(0, 100)),
         /// How many zones (`a`, `b`, …) to spread the masters and the nodes of each shard over, or a list with the zone
@@ -253,6 +256,7 @@ impl Cluster {
     pub fn arrange(&mut self, nodes: Vec<NodeOverride>) {
         let (masters, replicas): (Vec<_>, Vec<_>) = nodes.into_iter().partition(|it| it.replica_of.is_none());
         self.formed = true;
+        self.imported = Some(true);
         self.masters = masters.len() as u16;
         self.replicas = replicas.len().div_ceil(masters.len()) as u16;
         self.nodes = [masters, replicas].concat();
@@ -288,13 +292,22 @@ impl Cluster {
         self.nodes.iter().find(|node| node.name == name)
     }
 
+    /// Puts the node `name` into a zone, whatever `zones` says.
+    pub fn set_zone(&mut self, name: &str, zone: String) {
+        let node = match self.nodes.iter().position(|node| node.name == name) {
+            Some(index) => &mut self.nodes[index],
+            None => self.nodes.push_mut(NodeOverride { name: name.to_owned(), ..NodeOverride::default() }),
+        };
+        node.zone = Some(zone);
+    }
+
     /// Whether every node keeps every rule.
     pub fn is_faithful(&self) -> bool {
         self.without.is_empty() && self.nodes.iter().all(|node| node.without.is_empty())
     }
 
     /// The name of the master or replica with this number.
-    pub(super) fn name_of(&self, index: u32) -> String {
+    pub(crate) fn name_of(&self, index: u32) -> String {
         self.names.get(index as usize).cloned().unwrap_or_else(|| format!("n{}", index + 1))
     }
 

@@ -15,6 +15,15 @@ impl Reading<'_> {
     pub(super) fn check_zones(&mut self, node: &TreeNode, cluster: &Cluster) {
         let place = node.get("zones").or(node.get("nodes")).unwrap_or(node);
         let wanted = cluster.size() as usize;
+        if cluster.imported == Some(true) && matches!(cluster.zones, Some(Zones::Named(_))) {
+            let message = "a list does not say which zone an imported node is in, because rcsim has reordered the nodes";
+            let error = self.diagnostics.error(code::KEYS_EXCLUDE, place.place, message.to_owned());
+            error.at(&place.pointer).help(format!(
+                "give zones by name: import the cluster again with --zone a={0},…, or use --set nodes.{0}.zone=a",
+                cluster.name_of(0)
+            ));
+            return;
+        }
         if let Some(Zones::Named(names)) = &cluster.zones
             && names.len() != wanted
         {

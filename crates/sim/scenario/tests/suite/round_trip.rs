@@ -351,6 +351,7 @@ fn cluster() -> impl Strategy<Value = Cluster> {
         replicas: 1,
         names: Vec::new(),
         extra,
+        imported: (extra == 1).then_some(true),
         zones: Some(rcsim_scenario::Zones::Count(3)),
         liveness_probe: None,
         before_start: None,

@@ -92,19 +92,30 @@ fn with_another_replica(cluster: &Cluster, masters: &[String]) -> Overrides {
     let size = cluster.size() as usize + masters.len();
     let replicas = size.div_ceil(cluster.masters.into()) - 1;
     let mut overrides = vec![("replicas".to_owned(), replicas.to_string())];
+    let new_name = |(index, master): (usize, &String)| match cluster.names.is_empty() {
+        true => format!("n{}", cluster.size() as usize + index + 1),
+        false => format!("{master}-replica-{replicas}"),
+    };
+    let added = Vec::from_iter(masters.iter().enumerate().map(new_name));
     if !cluster.names.is_empty() {
-        let added = Vec::from_iter(masters.iter().map(|it| format!("{it}-replica-{replicas}")));
         overrides.push(("names".to_owned(), list([&cluster.names[..], &added].concat())));
+    }
+
+    let placement = Placement::of(cluster);
+    for (name, master) in added.iter().zip(masters) {
+        let mut keys = String::new();
         if masters.len() < cluster.masters.into() {
-            let node = |(name, master)| {
-                ("nodes.+".to_owned(), format!(r#"{{"name":"{name}","replica-of":"{master}"}}"#))
-            };
-            overrides.extend(added.iter().zip(masters).map(node));
+            keys += &format!(r#","replica-of":"{master}""#);
+        }
+        // Without `zones`, each node has its own.
+        if let (None, Some(placement)) = (&cluster.zones, &placement) {
+            keys += &format!(r#","zone":"{}""#, placement.zone_for_replica(master));
+        }
+        if !keys.is_empty() {
+            overrides.push(("nodes.+".to_owned(), format!(r#"{{"name":"{name}"{keys}}}"#)));
         }
     }
-    if let Some(Zones::Named(zones)) = &cluster.zones
-        && let Some(placement) = Placement::of(cluster)
-    {
+    if let (Some(Zones::Named(zones)), Some(placement)) = (&cluster.zones, &placement) {
         let added = masters.iter().map(|master| placement.zone_for_replica(master));
         overrides.push(("zones".to_owned(), list(zones.iter().cloned().chain(added).collect())));
     }
