@@ -282,6 +282,12 @@ impl Checks {
         self.find_deadline();
     }
 
+    /// Notes that the clients and the timeline have stopped, so that the run may end once the cluster stays healthy.
+    pub fn end_period(&mut self, world: &dyn WorldView) {
+        self.early.end_period(&self.facts, world);
+        self.find_deadline();
+    }
+
     /// After [`Checks::tick`]: whether the cluster has recovered and stayed so, which judges all open invariants.
     pub fn has_recovered(&self) -> bool {
         self.early.is_complete(&self.facts)
@@ -383,7 +389,7 @@ impl Checks {
             (None, Some(due_ns)) => {
                 let missing_ns = due_ns.saturating_sub(world.now_ns());
                 let tenths = missing_ns.div_ceil(SECOND_NS / 10);
-                let stay_ns = EarlyRecovery::stay_ns(&self.facts).filter(|stay_ns| *stay_ns < missing_ns);
+                let stay_ns = self.early.stay_ns(&self.facts).filter(|stay_ns| *stay_ns < missing_ns);
                 let when = match (unfinished_sync(world), stay_ns) {
                     (Some(sync), _) => sync,
                     (None, Some(stay_ns)) => {
@@ -488,6 +494,24 @@ mod tests {
         bench.world.everywhere(|view| view.follow(node(35), node(36)));
         bench.finish();
         assert!(bench.checks.unjudged().contains(&"L6"));
+    }
+
+    #[test]
+    fn a_small_cluster_recovers_early_only_after_its_period_and_without_a_longer_timer() {
+        let has_recovered = |event: Event, ends_period: bool| {
+            let mut bench = CheckBench::new(3, 3);
+            bench.advance(100 * SECOND);
+            bench.event(0, event);
+            if ends_period {
+                bench.checks.end_period(&bench.world);
+            }
+            bench.advance(3 * bench.checks.facts.timing.node_timeout_ns);
+            bench.checks.has_recovered()
+        };
+        let forget = Event::NodeRemoved { node: node(9), why: rcsim_observe::reason::Departure::Forget };
+        assert!(has_recovered(Event::Resumed, true));
+        assert!(!has_recovered(Event::Resumed, false));
+        assert!(!has_recovered(forget, true));
     }
 
     fn unobservable(bench: &CheckBench) -> Vec<(String, String)> {

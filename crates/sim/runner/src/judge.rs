@@ -125,6 +125,11 @@ impl Judge {
         self.checks.has_recovered()
     }
 
+    /// See [`Checks::end_period`].
+    pub(crate) fn end_period(&mut self, view: &dyn WorldView) {
+        self.checks.end_period(view);
+    }
+
     /// Handles the deadlines that are due.
     pub(crate) fn tick(&mut self, view: &dyn WorldView) {
         self.checks.tick(view);

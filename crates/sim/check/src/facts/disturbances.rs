@@ -36,6 +36,10 @@ pub(crate) struct Disturbances {
     /// The last arrival of a message that a fault has delayed.
     late_until_ns: u64,
     changed_ns: u64,
+    /// When a node was last forgotten.
+    forgotten_ns: Option<u64>,
+    /// When a manual failover was last requested.
+    handover_ns: Option<u64>,
     /// When each node was last promoted.
     promoted: LiteMap<Place, u64>,
     /// When the views of all nodes were last seen to be equal. Set by the checker that compares them.
@@ -50,6 +54,7 @@ impl Disturbances {
     pub(crate) fn observe(&mut self, record: &Record) {
         let at_ns = record.at_ns;
         self.observe_loading(record);
+        self.observe_long_timer(record);
         match record.event {
             Event::FaultStarted { fault } => {
                 if self.open.is_empty() && self.retransmitted_ns() < at_ns {
@@ -83,6 +88,14 @@ impl Disturbances {
             Event::DataLoaded { .. } | Event::Crashed | Event::PoweredOff | Event::Exited { .. } => {
                 self.loading.remove(&place);
             }
+            _ => (),
+        }
+    }
+
+    fn observe_long_timer(&mut self, record: &Record) {
+        match record.event {
+            Event::NodeRemoved { why: Departure::Forget, .. } => self.forgotten_ns = Some(record.at_ns),
+            Event::ManualFailoverRequested { .. } => self.handover_ns = Some(record.at_ns),
             _ => (),
         }
     }
@@ -190,6 +203,13 @@ impl Disturbances {
     /// The last disturbance, or change of a role, an epoch or the membership; `None` during a disturbance.
     pub(crate) fn unchanged_since_ns(&self) -> Option<u64> {
         self.is_quiet().then(|| self.changed_ns.max(self.disturbed_ns))
+    }
+
+    /// When the last of the timers ends that do not depend on the node timeout, in ns: the ban of a forgotten node, and the
+    /// pause of a master that hands over.
+    pub(crate) fn long_timers_end_ns(&self, timing: TimeLimits) -> u64 {
+        let ban_end_ns = self.forgotten_ns.map_or(0, |at_ns| at_ns + timing.ban_ns);
+        ban_end_ns.max(self.handover_ns.map_or(0, |at_ns| at_ns + 2 * timing.manual_failover_ns))
     }
 
     /// The later of the last disturbance and `at_ns`, limited so that a cluster that never settles is still judged.

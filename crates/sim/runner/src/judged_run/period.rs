@@ -10,6 +10,7 @@ impl JudgedRun {
         self.impact.stop_clients(now_ns);
         self.judge.ledger_mut().note_in_flight(&self.engine.world().at(now_ns));
         self.world_mut().stop_timeline_and_clients();
+        self.judge.end_period(&self.engine.world().at(now_ns));
         self.update_deadline();
     }
 }
