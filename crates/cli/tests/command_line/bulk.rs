@@ -314,3 +314,26 @@ fn a_plan_keeps_the_data_and_the_settings_of_a_redis_conf_but_no_secret() {
         assert!(refused.code == 2 && refused.stderr.contains(expected), "{refused:?}");
     }
 }
+
+#[test]
+#[ignore = "slow"]
+fn the_size_of_a_snapshots_pieces_changes_neither_the_length_of_a_sync_nor_its_timeouts() {
+    let throttle = |at: &str, bandwidth: &str| {
+        let link = json!({ "between": ["n1", "n4"], "bandwidth": bandwidth });
+        json!({ "at": at, "network": link, "for": "25s" })
+    };
+    let synced = |timeline: &[Value], setting: &str| {
+        let changes = ["data.rates.save=100MB/s", "data.rates.load=100MB/s", "repl-timeout=15", setting];
+        let run = Run::of(timeline, &changes);
+        assert_eq!(run.times("full-resync").len(), 1, "the sync was repeated");
+        run.times("replication-up")[0]
+    };
+
+    // A fault of the network brings small pieces, even if it slows nothing down.
+    let large = synced(&[restart("1s", "n4")], "repl-diskless-sync=yes");
+    let small = synced(&[restart("1s", "n4"), throttle("1s", "100GB/s")], "repl-diskless-sync=yes");
+    assert!((large - small).abs() < 0.1, "{large} s in large pieces, and {small} s in small ones");
+
+    // A large piece would need 20 s on this link.
+    synced(&[restart("1s", "n4"), throttle("3s", "100kB/s")], "repl-diskless-sync=no");
+}

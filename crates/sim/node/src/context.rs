@@ -109,6 +109,9 @@ impl Clock {
     }
 }
 
+/// The usual size of a snapshot's pieces, in bytes. Even a slow link carries one within `repl-timeout`.
+pub const SMALL_PIECE: u64 = 256 * 1024;
+
 /// The environment that a node borrows while it handles one input.
 pub struct Context<'a> {
     /// The host's wall clock, in Unix ms. It must be realistic, because a stored time of 0 means "long ago" (CK-6).
@@ -121,6 +124,8 @@ pub struct Context<'a> {
     pub effects: &'a mut Effects,
     /// A test's variant of the election, if it has one.
     pub hooks: Option<&'a ElectionHooks>,
+    /// A snapshot is produced and sent in pieces of at most this many bytes.
+    pub snapshot_piece: u64,
     /// The node's own clocks, which it puts here with each input. Unlike `now_ms`, they ignore a script's TIME.
     pub(crate) clock: Clock,
 }
@@ -134,7 +139,15 @@ impl<'a> Context<'a> {
         chance: &'a mut dyn Chance,
         effects: &'a mut Effects,
     ) -> Self {
-        Context { now_ms, registry, chance, effects, hooks: None, clock: Clock::at(now_ms) }
+        Context {
+            now_ms,
+            registry,
+            chance,
+            effects,
+            hooks: None,
+            snapshot_piece: SMALL_PIECE,
+            clock: Clock::at(now_ms),
+        }
     }
 
     /// Blocks the process for work on bulk, if there is any.

@@ -62,7 +62,7 @@ pub use command_table::find::{
     command_names, is_known_in_stream, key_words_of, keys_of, may_change_keys, may_fail_on_full_memory,
     only_reads_keys,
 };
-pub use context::{Chance, Context, IdPurpose};
+pub use context::{Chance, Context, IdPurpose, SMALL_PIECE};
 pub use data::bulk::BulkWrites;
 pub use data::disk::{DiskAnswer, DiskError, DiskFailure, DiskJob, DiskRequest, DiskStep, DiskWaiter};
 pub use data::migration::exchange;

@@ -81,6 +81,8 @@ pub(crate) struct Io {
     pub(crate) plan: Plan,
     /// The background writes of the scenario's `data`, if it has any.
     pub(crate) write_rates: Option<Arc<WriteRates>>,
+    /// The size of the pieces in which a master sends a snapshot, in bytes.
+    pub(crate) snapshot_piece: u64,
     pub(crate) streams: Streams,
     pub(crate) registry: Registry,
     pub(crate) network: Network<Payload>,
@@ -121,6 +123,7 @@ impl Io {
             scenario: scenario.clone(),
             plan: Plan::of(scenario),
             write_rates: None,
+            snapshot_piece: rcsim_node::SMALL_PIECE,
             streams,
             registry: Registry::new(),
             directory: Directory::default(),

@@ -31,6 +31,7 @@ pub(super) fn start_formed_cluster(members: &[Member], cx: &mut ClusterContext<'
     let data = cx.io.scenario.data.as_ref();
     let bulk_keys = data.map(|data| bulk::keys_by_master(&cx.io.scenario, data, members)).unwrap_or_default();
     cx.io.write_rates = data.and_then(|data| bulk::write_rates(data, members));
+    cx.io.snapshot_piece = bulk::snapshot_piece(&cx.io.scenario, members);
     for (place, &FormedMember { id, master, .. }) in places.into_iter().zip(&table) {
         cx.io.node_ids.assign_id_to_host(id, place);
         let build = |process: LongRunning, disk: &mut Disk, out: &mut Context<'_>| {

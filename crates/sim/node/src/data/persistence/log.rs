@@ -249,11 +249,11 @@ impl Data {
             && now_s > self.persistence.log.last_fsync_s
             && !self.is_fsync_suspended()
             && !self.persistence.is_renaming_open_aof();
-        let log = &mut self.persistence.log;
-        let Some(file) = log.current_file() else { return };
         if !due {
             return;
         }
+        let log = &mut self.persistence.log;
+        let Some(file) = log.current_file() else { return };
         log.last_fsync_s = now_s;
         if !log.fsync_runs {
             log.fsync_runs = true;

@@ -18,8 +18,6 @@ use crate::data::{Data, DataHost};
 use crate::effect::{ClientOutput, Effect, Work};
 use crate::input::ConnectionId;
 
-/// A snapshot is produced and sent in pieces of at most this many bytes.
-const PIECE: u64 = 256 * 1024;
 /// The bytes of a snapshot besides its keys: header, auxiliary fields and checksum.
 const FRAME: u64 = 200;
 /// The memory overhead per key in bytes, measured with short strings.
@@ -259,7 +257,7 @@ impl Replication {
             return;
         }
         sync.is_working = true;
-        let bytes = PIECE.min(sync.snapshot.length - sync.made);
+        let bytes = cx.snapshot_piece.min(sync.snapshot.length - sync.made);
         let work = Work { bytes, keys: sync.snapshot.keys * bytes / sync.snapshot.length };
         cx.effects.push(Effect::Child { child: sync.child, work });
     }
@@ -296,7 +294,7 @@ impl Replication {
         while let ReplicaState::GetsFile(done) = replica.state
             && !replica.is_clogged
         {
-            let bytes = PIECE.min(snapshot.length - done);
+            let bytes = cx.snapshot_piece.min(snapshot.length - done);
             let received = done + bytes;
             let piece = BulkPiece { snapshot: Arc::clone(&snapshot), bytes, received };
             replica.state = ReplicaState::GetsFile(received);

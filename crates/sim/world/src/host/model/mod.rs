@@ -261,6 +261,7 @@ impl ModelProcess {
         let effects = &mut cx.io.effects;
         let mut context = Context::new(now_ms, registry, &mut cx.machine.random, effects);
         context.hooks = cx.io.scenario.election_hooks.as_ref();
+        context.snapshot_piece = cx.io.snapshot_piece;
         call(node, &mut context);
         Self::note_refusals(node, cx.machine, cx.schedule.now());
     }
