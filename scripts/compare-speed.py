@@ -54,6 +54,8 @@ class Work:
     has_growth: bool = False
     # A short command is repeated within each round.
     repeats: int = 1
+    # Whether only the new version is measured, because the old one may lack the command.
+    is_new: bool = False
 
 
 def scenario(until: str, timeout: str, clients: list[Json], **keys: Any) -> str:
@@ -80,6 +82,24 @@ def soak(seconds: int) -> str:
     """Counters and registers under random faults."""
     clients = [{"name": "hits", "workload": "counters", "rate": "60/s"}, {"name": "web", "rate": "40/s"}]
     return random_faults(seconds, clients)
+
+
+def busy_durability(seconds: int) -> str:
+    """The same with the default client and node timeout, and with an AOF."""
+    nemesis = {"from": "10s", "to": f"{seconds - 30}s", "faults": {"power-off": 1, "pause": 1, "partition": 1}}
+    keys = {"nemesis": nemesis, "settings": {"appendonly": "yes"}, "expect": [{"lost-acknowledged-writes": 0}]}
+    return scenario(f"{seconds}s", "15s", [{"name": "app"}], **keys)
+
+
+def large_durability(gigabytes: int) -> str:
+    """A scenario that allows no lost write, in a cluster with much data in each shard."""
+    data = {"bytes": f"{gigabytes}GB", "keys": gigabytes * 500_000}
+    return random_faults(70, [{"name": "shop", "rate": "25/s"}], data=data, expect=[{"lost-acknowledged-writes": 0}])
+
+
+def short_scenario(_: int) -> str:
+    """A master loses power for good, and the scenario ends soon after the failover."""
+    return scenario("6s", "1500ms", [], timeline=[{"at": "1s", "power-off": "n3"}], end="judged")
 
 
 def many_faults(count: int) -> str:
@@ -145,11 +165,19 @@ def node_table(nodes: int) -> str:
 
 
 RUN = "run {file} --seed 3 -q"
+REVIEW = "review {file} --set zones=3 --data 4GB"
+REDIS_CONF = 'appendonly yes\nsave ""\ncluster-node-timeout 5000\n'
 ZONE_CUT = [{"at": "3s", "partition": [["zone:b"], ["*"]], "for": "10s"}]
 DOCTOR = Work("doctor, 200 nodes", "doctor {file}", node_table, 200)
 WORKS = [
     Work("the default search, 300 seeds", "explore --seed 5000 --seeds 300 --jobs 1 --set version=redis-7.0"),
     Work("a sweep of a scenario, 300 seeds", "explore {file} --seeds 300 --jobs 1", durability, 60),
+    Work("a sweep of a short scenario, 1,000 seeds", "explore {file} --seeds 1000 --jobs 1", short_scenario),
+    Work("a sweep with the default client, 60 seeds", "explore {file} --seeds 60 --jobs 1", busy_durability, 150),
+    Work("a sweep with 4 GB in each shard, 60 seeds", "explore {file} --seeds 60 --jobs 1", large_durability, 4),
+    Work("the report of a failing run with the default client", "run {file} --seed 3", busy_durability, 150),
+    Work("`explain` with 4 GB in each shard", "explain {file} --seed 3", large_durability, 4),
+    Work("`shrink` with 4 GB in each shard", "shrink {file} --seed 3", large_durability, 4),
     Work("40 minutes with random faults", RUN, soak, 2400, has_growth=True),
     Work("2,000 faults on a timeline", RUN, many_faults, 2000, has_growth=True),
     Work("4 minutes of the workload `locks`", RUN, lambda _: one_crash(240, [{"name": "jobs", "workload": "locks"}])),
@@ -171,6 +199,8 @@ WORKS = [
     Work("400 idle nodes for 20 s", RUN, lambda _: idle(400, 20)),
     Work("6 server binaries for 90 s with faults", RUN + " --server redis-server", durability, 90),
     Work("`serve`, 300,000 pipelined SETs", f"serve --speed 0 --port {PORT} --set version=redis-7.0"),
+    Work("`review`, 12 nodes with 4 GB each", REVIEW + " --set masters=6", lambda _: REDIS_CONF, is_new=True),
+    Work("`review`, 100 nodes with 4 GB each", REVIEW + " --set masters=50", lambda _: REDIS_CONF, is_new=True),
 ]
 WORKLOADS = [
     "registers",
@@ -286,6 +316,10 @@ def compare(old: Path, new: Path, works: list[Work], rounds: int, folder: Path) 
     """Prints the table."""
     print("| Work | Seconds | MiB | Old seconds ÷ new | Seconds and MiB ÷ those of a tenth |\n|---|--:|--:|--:|--:|")
     for work in works:
+        if work.is_new:
+            cost = median([measure(new, work, work.size, folder) for _ in range(rounds)])
+            print(f"| {work.name} | {cost.seconds:.3g} | {cost.mebibytes:.0f} | | |", flush=True)
+            continue
         turns = [(old, work.size), (new, work.size)] + [(new, work.size // 10)] * work.has_growth
         costs = [[measure(rcsim, work, size, folder) for rcsim, size in turns] for _ in range(rounds)]
         before, after, *tenth = (median(list(column)) for column in zip(*costs, strict=True))

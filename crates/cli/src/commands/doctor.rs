@@ -20,8 +20,9 @@ pub(crate) fn doctor(arguments: &DoctorArguments, terminal: &Terminal) -> Result
         terminal.exact(COLLECT_SCRIPT)?;
         return Ok(Exit::Done);
     }
-    let clusters: Vec<ClusterState> =
+    let mut clusters: Vec<ClusterState> =
         clusters(&arguments.files)?.into_iter().map(ClusterState::named_by_id).collect();
+    clusters.iter_mut().for_each(|cluster| cluster.workers = rcsim_explore::ALL_CORES);
     let number = usize::from(arguments.repair.unwrap_or(1));
     let is_json = arguments.format == TableFormat::Json;
     let shows_all = arguments.all || (is_json && arguments.repair.is_none());

@@ -39,7 +39,13 @@ pub(crate) fn explain(arguments: &ExplainArguments, terminal: &Terminal) -> Resu
     let (servers, scenario) = servers::with_plan(&arguments.servers, scenario, seed)?;
     let known_weaknesses = arguments.known_weaknesses.into();
     let until_ns = arguments.until.map(|until| until.as_nanos());
-    let options = Options { keep: Keep::All, known_weaknesses, until_ns, ..Options::seeded(seed) };
+    let options = Options {
+        keep: Keep::All,
+        known_weaknesses,
+        until_ns,
+        workers: rcsim_explore::ALL_CORES,
+        ..Options::seeded(seed)
+    };
     let go_on = || !interrupt::was_pressed();
     let spinner = Spinner::new("simulating", terminal);
     let mut observed = interrupt::promptly(|go_on| ObservedRun::of(&scenario, &options, &servers, go_on))?;

@@ -119,6 +119,7 @@ impl<'a> RunSetup<'a> {
             operations: arguments.history.is_some(),
             history: shows_history(arguments, terminal.level),
             known_weaknesses: arguments.known_weaknesses.into(),
+            workers: rcsim_explore::ALL_CORES,
         };
         Ok(RunSetup { arguments, terminal, source, scenario, options, servers, watched_servers })
     }

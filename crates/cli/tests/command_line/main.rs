@@ -118,6 +118,8 @@ mod redis_conf;
 #[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
 mod replays;
 #[cfg(target_os = "linux")]
+mod reruns;
+#[cfg(target_os = "linux")]
 mod results;
 #[cfg(unix)]
 mod reviewing;

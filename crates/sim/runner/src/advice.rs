@@ -18,6 +18,7 @@ use rcsim_scenario::{Expectation, FaultTimes, Scenario, Span};
 use rcsim_world::Servers;
 
 use crate::options::Options;
+use crate::thinning::{MOST_THINNING, thinned, thinning, thinning_for_losses};
 use crate::verdict::excuse;
 use crate::{aimed_by_role, expectation_of_finding, reduced_scenario};
 pub use candidates::{Candidate, candidates};
@@ -26,6 +27,8 @@ use trials::{CONFIRMATION_BUDGET, EVENT_BUDGET, Trials, cost_of, is_comparable, 
 /// Further seeds are tried until so many have the harm without a change.
 const HARMED_SEEDS: usize = 2;
 const MOST_SEEDS: u64 = 6;
+/// The most changes that are tried side by side. Their results are in memory together.
+const LARGEST_BATCH: usize = 8;
 /// A rollout that waits for each sync may not finish by `until`. It is tried again with so many times the time.
 const LONGER: u64 = 3;
 /// A change puts a restart or a failover off by at most so many node timeouts.
@@ -57,12 +60,12 @@ pub fn try_advice(
 
     let mut tried: Vec<(Scenario, TriedChange)> = Vec::new();
     for &aim in &aims {
-        for candidate in candidates(run, &scenario, aim) {
-            // A change that has helped against a graver harm is advised already.
-            if !tried.iter().any(|(_, it)| it.overrides == candidate.overrides && it.helps()) {
-                tried.extend(adviser.attempt(candidate, aim, without));
-            }
-        }
+        let mut untried = candidates(run, &scenario, aim);
+        // A change that has helped against a graver harm is advised already.
+        untried.retain(|candidate| {
+            !tried.iter().any(|(_, it)| it.overrides == candidate.overrides && it.helps())
+        });
+        tried.extend(adviser.attempt_each(untried, aim, without));
     }
     for &aim in &aims {
         adviser.confirm(&mut tried, aim);
@@ -130,30 +133,58 @@ struct Adviser<'a> {
 }
 
 impl Adviser<'_> {
-    /// Repeats the run with one change; `None` if that is no change, is invalid, or costs too much.
-    fn attempt(
+    /// Repeats the run with each change, unless that is no change, is invalid, or costs too much.
+    fn attempt_each(
         &self,
-        candidate: Candidate,
+        candidates: Vec<Candidate>,
         aim: AdviceAim,
         without: TrialCost,
-    ) -> Option<(Scenario, TriedChange)> {
+    ) -> Vec<(Scenario, TriedChange)> {
+        let Adviser { run, scenario, changed, trials } = self;
+        let is_same =
+            |it: &(String, String)| changed(std::slice::from_ref(it)).is_some_and(|it| it == **scenario);
+        let mut variants = Vec::new();
+        for mut candidate in candidates {
+            // What is in force already is no advice.
+            candidate.overrides.retain(|it| !is_same(it));
+            let variant = changed(&candidate.overrides).filter(|it| it != *scenario);
+            variants.extend(variant.map(|variant| (candidate, variant)));
+        }
+
+        let mut attempts = Vec::new();
+        while let Some(count) = (1..=variants.len().min(LARGEST_BATCH))
+            .rfind(|count| trials.can_afford(*count as u64, EVENT_BUDGET))
+        {
+            let runs =
+                trials.run_each(variants[..count].iter().map(|(_, variant)| variant).collect(), run.seed);
+            for ((candidate, variant), trial) in variants.drain(..count).zip(runs) {
+                attempts.push(self.assess(candidate, variant, trial, aim, without));
+            }
+        }
+        attempts
+    }
+
+    /// What the trial of one change has shown.
+    fn assess(
+        &self,
+        candidate: Candidate,
+        mut variant: Scenario,
+        mut trial: Option<Summary>,
+        aim: AdviceAim,
+        without: TrialCost,
+    ) -> (Scenario, TriedChange) {
         let Adviser { run, scenario, changed, trials } = self;
         let Candidate { mut overrides, awaited_replicas, price } = candidate;
-        // What is in force already is no advice.
-        overrides.retain(|it| changed(std::slice::from_ref(it)).is_none_or(|variant| variant != **scenario));
-        let rerun = |overrides: &[(String, String)], length: u64| {
-            let variant = changed(overrides).filter(|it| it != *scenario)?;
-            trials.can_afford(length, EVENT_BUDGET).then(|| (trials.run(&variant, run.seed), variant))
-        };
-
-        let (mut trial, mut variant) = rerun(&overrides, 1)?;
         if !trials.has_fixed_end()
             && trial.as_ref().is_some_and(|it| started_faults(it) < started_faults(run))
         {
             let until = Span::from_nanos(scenario.until.as_nanos().saturating_mul(LONGER));
             let longer = [&overrides[..], &[("until".to_owned(), until.to_string())]].concat();
-            if let Some(result) = rerun(&longer, LONGER) {
-                (trial, variant) = result;
+            if trials.can_afford(LONGER, EVENT_BUDGET)
+                && let Some(longer_variant) = changed(&longer)
+            {
+                trial = trials.run_each(vec![&longer_variant], run.seed).remove(0);
+                variant = longer_variant;
                 overrides = longer;
             }
         }
@@ -168,7 +199,7 @@ impl Adviser<'_> {
             }
             change.verdict = change.with.map(|_| trial.verdict);
         }
-        Some((variant, change))
+        (variant, change)
     }
 
     /// Repeats the changes that have helped against one aim with further seeds.
@@ -177,6 +208,37 @@ impl Adviser<'_> {
         let mut open =
             Vec::from_iter(helpful.map(|(variant, change)| (self.with_same_cause(variant, aim), change)));
         let unchanged = self.with_same_cause(self.scenario, aim);
+
+        let most_thinning = match aim {
+            AdviceAim::Loss if self.run.losses.is_empty() => MOST_THINNING,
+            AdviceAim::Loss => thinning_for_losses(self.run.losses.len() as u64),
+            AdviceAim::Outage => MOST_THINNING,
+            _ => 1,
+        };
+        let factor = thinning(self.scenario, self.run, most_thinning);
+        if factor > 1 {
+            let mut copies = Vec::from_iter(open.iter().map(|(_, change)| (**change).clone()));
+            let plans = open.iter().map(|(plan, _)| thinned(plan, factor));
+            self.try_further_seeds(plans.zip(&mut copies).collect(), &thinned(&unchanged, factor), aim);
+
+            // A change may only help under load, so the full rate decides about those that fewer requests do not bear out.
+            for ((_, change), copy) in open.iter_mut().zip(copies) {
+                if copy.helps() && copy.confirmation().is_some() {
+                    **change = copy;
+                }
+            }
+            open.retain(|(_, change)| change.further.is_none());
+        }
+        self.try_further_seeds(open, &unchanged, aim);
+    }
+
+    /// Adds to each change what its plan costs with further seeds, and what the unchanged plan does.
+    fn try_further_seeds(
+        &self,
+        mut open: Vec<(Scenario, &mut TriedChange)>,
+        unchanged: &Scenario,
+        aim: AdviceAim,
+    ) {
         self.trials.begin_budget();
 
         let mut harmed_seeds = 0;
@@ -188,12 +250,14 @@ impl Adviser<'_> {
             {
                 return;
             }
-            let Some(base) = self.trials.run(&unchanged, seed) else { return };
+            let plans = open.iter().map(|(plan, _)| plan).chain([unchanged]);
+            let mut trials = self.trials.run_each(plans.collect(), seed);
+            let Some(base) = trials.pop().flatten() else { return };
             let Some(without) = cost_of(&base, None) else { return };
             harmed_seeds += usize::from(without.has(aim));
 
-            for (plan, change) in &mut open {
-                let trial = self.trials.run(plan, seed).filter(|trial| is_comparable(trial, &base));
+            for ((_, change), trial) in open.iter_mut().zip(trials) {
+                let trial = trial.filter(|trial| is_comparable(trial, &base));
                 let Some(with) = trial.and_then(|trial| cost_of(&trial, change.awaited_replicas)) else {
                     change.with = None;
                     continue;

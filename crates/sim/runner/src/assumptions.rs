@@ -68,10 +68,11 @@ pub(crate) fn test_assumptions(run: &mut Summary, inputs: RunInputs<'_>, go_on: 
     // Further seeds get the same faults.
     let plan = &crate::plan(scenario, run.seed);
     let mut assumptions = take(&mut run.impact.assumptions);
-    for assumption in &mut assumptions {
-        let reruns = Reruns { value: assumption.value, plan, original: run, options, servers, go_on };
-        assumption.ends = take(&mut assumption.ends).into_iter().map(|end| reruns.try_end(end)).collect();
-    }
+    let ends = assumptions.iter_mut().flat_map(|it| std::iter::repeat(it.value).zip(&mut it.ends));
+    let original = &*run;
+    options.workers.map(ends.collect(), go_on, &|(value, end), go_on| {
+        *end = Reruns { value, plan, original, options, servers, go_on }.try_end(end.clone());
+    });
     for refuted in assumptions.iter().filter(|it| it.refutation().is_some()) {
         add_doubt(run, Doubt::Assumption(refuted.value));
     }

@@ -8,7 +8,8 @@
 //! | `moment` | when a replay shows a missed expectation |
 //! | `suspects` | the entries and safeguards that can be left out |
 //! | `roles` | which nodes were masters at a time |
-//! | `experiments` | repeats the run with some suspects, within the budget |
+//! | `experiment` | repeats the run with some suspects |
+//! | `experiments` | prepares such runs, and keeps them within the budget |
 //! | `checkpoints` | copies of earlier experiments, from which later ones start |
 //! | `search` | decides which experiments to make |
 //! | `reduced` | a cause as a scenario of its own |
@@ -18,6 +19,7 @@
 mod aims;
 mod checkpoints;
 mod doubts;
+mod experiment;
 mod experiments;
 mod failure;
 mod harm;

@@ -28,6 +28,8 @@
 //! | `repair` | tries repairs on forks of a run that ends with a broken cluster |
 //! | `causes` | finds the causes of a failure by experiment |
 //! | `advice` | tries changes of a scenario that has failed, or lost writes or keys |
+//! | `thinning` | lets the clients of experiments send fewer requests |
+//! | [`Workers`] | lets the caller spread independent reruns over its cores |
 //! | `bench` | clusters for benchmarks |
 
 mod advice;
@@ -57,7 +59,9 @@ mod run;
 mod snapshots;
 mod steered_run;
 mod story;
+mod thinning;
 mod verdict;
+mod workers;
 
 pub use advice::{Candidate, ChangedScenario, candidates, try_advice};
 pub use assumptions::{CASES_WITH_TESTED_ASSUMPTIONS, seeds_with_tested_assumptions};
@@ -94,6 +98,7 @@ pub use run::{
 pub use snapshots::{snapshot_at, snapshot_at_with_servers};
 pub use steered_run::SteeredRun;
 pub use verdict::{Excuse, excuse, mark_failed_assertion, require_judged, withdraw_verdict};
+pub use workers::{Spread, Workers};
 
 /// The names of events, findings and known weaknesses that a scenario may use.
 pub fn vocabulary() -> rcsim_scenario::Vocabulary<'static> {

@@ -1,5 +1,7 @@
 //! The options of a run.
 
+use crate::workers::Workers;
+
 /// Which records the summary contains.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Keep {
@@ -22,7 +24,7 @@ pub enum KnownWeaknesses {
 }
 
 /// The options of a run.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug)]
 pub struct Options {
     /// The seed of all random numbers.
     pub seed: u64,
@@ -36,6 +38,8 @@ pub struct Options {
     pub history: bool,
     /// How to treat findings that are known weaknesses.
     pub known_weaknesses: KnownWeaknesses,
+    /// Who makes the reruns for the verdict, the causes and the advice.
+    pub workers: Workers,
 }
 
 impl Options {
@@ -48,6 +52,7 @@ impl Options {
             operations: false,
             history: false,
             known_weaknesses: KnownWeaknesses::Allow,
+            workers: Workers::CALLER,
         }
     }
 }

@@ -19,6 +19,7 @@ use rcsim_protocol::{
     Change, Epoch, Gather, NodeFlags, NodeId, SLOT_COUNT, Settings, SharedSort, Slot, SlotSet, Version,
 };
 use rcsim_report::escape::in_line;
+use rcsim_runner::Workers;
 use rcsim_scenario::Span;
 
 use crate::input::{Input, ServerInfo, Silence};
@@ -131,6 +132,8 @@ pub struct ClusterState {
     pub(crate) notes: Vec<String>,
     /// The IDs of which the input has only the first digits, with these digits.
     pub(crate) short_ids: BTreeMap<NodeId, String>,
+    /// Who simulates its cases.
+    pub workers: Workers,
     last_reports: BTreeMap<usize, LastReport>,
     /// Its sentences name nodes, so it is only worked out when they have their final names.
     lost_data: OnceLock<LostData>,
@@ -200,6 +203,7 @@ impl ClusterState {
             short_ids: BTreeMap::new(),
             last_reports: last_reports::find(&nodes, &all),
             lost_data: OnceLock::new(),
+            workers: Workers::CALLER,
             views,
             nodes,
             links,

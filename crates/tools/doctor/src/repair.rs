@@ -1,6 +1,7 @@
 //! Tries each plan in every case, and orders the repairs that work by their worst loss.
 
 use std::collections::BTreeSet;
+use std::sync::Mutex;
 
 use rcsim_protocol::{Gather, SharedSort};
 use rcsim_scenario::Span;
@@ -73,7 +74,7 @@ pub(crate) struct Bench<'a> {
     state: &'a ClusterState,
     samples: &'a [Sample],
     /// The moments at which the user may begin: after the cluster has settled, and also at once if it changes by itself.
-    starts: Vec<RepairTrial<'a>>,
+    starts: Vec<(Case, Mutex<RepairTrial<'a>>)>,
     /// The result of doing nothing, in each case.
     pub(crate) untreated: Vec<(Case, RepairOutcome)>,
 }
@@ -81,16 +82,16 @@ pub(crate) struct Bench<'a> {
 impl<'a> Bench<'a> {
     /// Starts all cases, each with a seed of its own, and watches them without intervention.
     pub(crate) fn new(state: &'a ClusterState, samples: &'a [Sample]) -> Bench<'a> {
-        let mut starts = Vec::new();
-        let mut untreated = Vec::new();
-        for (case, seed) in cases(state).into_iter().zip(1..) {
+        let seeded = Vec::from_iter(cases(state).into_iter().zip(1..));
+        let watched = state.workers.map(seeded, &|| true, &|(case, seed), _| {
             let mut trial = RepairTrial::start(state, samples, case.clone(), seed);
             let at_once = trial.clone();
             let outcome = trial.wait();
-            starts.extend((!outcome.promotions.is_empty()).then_some(at_once));
-            starts.push(trial);
-            untreated.push((case, outcome));
-        }
+            let moments = (!outcome.promotions.is_empty()).then_some(at_once).into_iter().chain([trial]);
+            (Vec::from_iter(moments.map(|it| (case.clone(), Mutex::new(it)))), (case, outcome))
+        });
+        let (starts, untreated): (Vec<_>, _) = watched.into_iter().unzip();
+        let starts = starts.into_iter().flatten().collect();
         Bench { state, samples, starts, untreated }
     }
 
@@ -175,8 +176,13 @@ impl<'a> Bench<'a> {
     }
 
     fn try_out(&self, steps: Vec<Step>) -> Repair {
+        let starts = self.starts.iter().map(|(case, start)| (case, start)).collect();
         let trials: Vec<(&Case, RepairOutcome)> =
-            self.starts.iter().map(|it| (&it.case, it.clone().repair(&steps))).collect();
+            self.state.workers.map(starts, &|| true, &|(case, start), _| {
+                // A run cannot be shared between threads, but its copy can be made by any of them.
+                let trial = start.lock().expect("no trial has panicked").clone();
+                (case, trial.repair(&steps))
+            });
         // Whoever forgets a silent node is told to make sure that it is gone. Its keys count in either case.
         let is_silent = |node: &usize| self.state.nodes[*node].status == Status::Silent;
         let forgets =

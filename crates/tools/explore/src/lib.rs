@@ -94,7 +94,7 @@ pub use swarm::{NoNemesis, swarmed};
 pub use sweep::{Control, Method, Progress, Sweep, SweepError, SweepStop, Swept};
 pub use sweep_definition::SweepDefinition;
 pub use tally::Tally;
-pub use threads::cores;
+pub use threads::{ALL_CORES, cores};
 
 /// The version of rcsim, which is stored with the results.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");

@@ -53,7 +53,7 @@ pub fn merge(parts: &[PathBuf], out: &Path) -> Result<(Folder, SweepDefinition, 
         opened.iter_mut().try_for_each(|part| part.copy_failures_to(&joined))?;
     }
     let stop = if tally.runs == whole.seeds.count() { SweepStop::Complete } else { SweepStop::PartsMissing };
-    Ok((joined, whole, Swept { fresh: 0, wall: Default::default(), tally, stop }))
+    Ok((joined, whole, Swept { fresh: 0, wall: Default::default(), jobs: 1, tally, stop }))
 }
 
 /// Copies every result once.

@@ -190,8 +190,8 @@ pub fn judge_once(
     servers: &Servers,
     go_on: &dyn Fn() -> bool,
 ) -> Result<Option<SeedResult>, ServerError> {
-    let options =
-        &Options { keep: Keep::Nothing, known_weaknesses, ..Options::seeded(scenario.seed.unwrap_or(1)) };
+    let seeded = Options::seeded(scenario.seed.unwrap_or(1));
+    let options = &Options { keep: Keep::Nothing, known_weaknesses, workers: crate::ALL_CORES, ..seeded };
     let strictness = Strictness { repeats: scenario.runs_programs(), ..Strictness::default() };
     judged_outcome(RunInputs { scenario, options, servers }, strictness, go_on)
 }

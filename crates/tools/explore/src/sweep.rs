@@ -116,6 +116,8 @@ pub struct Swept {
     pub fresh: u64,
     /// The duration of this execution.
     pub wall: Duration,
+    /// The threads that this execution was allowed.
+    pub jobs: usize,
 }
 
 impl Swept {
@@ -204,7 +206,7 @@ impl Sweep {
             (false, false) => SweepStop::Budget,
             (false, true) => SweepStop::Interrupted,
         };
-        Ok(Swept { tally, stop, fresh, wall })
+        Ok(Swept { tally, stop, fresh, wall, jobs: control.jobs })
     }
 }
 
@@ -392,8 +394,13 @@ mod tests {
 
     #[test]
     fn what_is_missing_makes_the_verdict_at_least_unknown() {
-        let mut swept =
-            Swept { tally: Tally::default(), stop: SweepStop::Budget, fresh: 0, wall: Duration::ZERO };
+        let mut swept = Swept {
+            tally: Tally::default(),
+            stop: SweepStop::Budget,
+            fresh: 0,
+            wall: Duration::ZERO,
+            jobs: 1,
+        };
         assert_eq!(swept.ended(), RunConclusion::Judged(Verdict::Unknown));
         swept.stop = SweepStop::Complete;
         assert_eq!(swept.ended(), RunConclusion::Judged(Verdict::Passed));

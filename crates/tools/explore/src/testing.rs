@@ -86,7 +86,7 @@ pub(crate) fn swept(seeds: &[u64]) -> (SweepDefinition, Swept) {
     };
     let fresh = seeds.len() as u64;
     let wall = Duration::from_secs(2);
-    (description, Swept { tally, stop: SweepStop::Complete, fresh, wall })
+    (description, Swept { tally, stop: SweepStop::Complete, fresh, wall, jobs: 1 })
 }
 
 /// A binary for all nodes, whose hash repeats one digit.

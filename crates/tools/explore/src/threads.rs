@@ -9,6 +9,8 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread;
 use std::time::Duration;
 
+use rcsim_runner::Workers;
+
 /// The interval at which the main thread checks whether to continue, and updates the progress.
 const TICK: Duration = Duration::from_millis(100);
 
@@ -16,6 +18,15 @@ const TICK: Duration = Duration::from_millis(100);
 pub fn cores() -> usize {
     thread::available_parallelism().map_or(1, std::num::NonZero::get)
 }
+
+/// Makes the reruns of one run on all cores.
+pub const ALL_CORES: Workers = Workers::spread_by(|count, work, tick| {
+    let work = |index| {
+        work(index);
+        Some(())
+    };
+    for_each_lazily(cores(), &mut (0..count), &|| true, &work, &mut |_, ()| {}, &mut || tick());
+});
 
 /// Calls `work` for every item on `jobs` threads, and passes each result to `take` with the index of its item. No
 /// further item is started after `go_on` returns false; `None` from `work` means that it was aborted. `tick` is

@@ -53,34 +53,39 @@ impl<'a> Trials<'a> {
         self.options.until_ns.is_some()
     }
 
-    pub(super) fn run(&self, scenario: &Scenario, seed: u64) -> Option<Summary> {
-        // A change may lead to a loop that the original does not have.
-        let limit = scenario.budget.map_or(EVENT_BUDGET, |budget| budget.events.min(EVENT_BUDGET));
-        let scenario = Scenario { budget: Some(Budget { events: limit }), ..scenario.clone() };
-        let options = self.options_for(&scenario, seed);
-        let (run, _) = run_with_servers(&scenario, &options, self.servers, self.go_on, &mut ()).ok()?;
-        self.events.set(self.events.get() + run.events);
-        // A run that was interrupted before the harm would seem to have prevented it.
-        (self.go_on)().then_some(run)
+    /// Runs these scenarios side by side.
+    pub(super) fn run_each(&self, scenarios: Vec<&Scenario>, seed: u64) -> Vec<Option<Summary>> {
+        let Trials { options, servers, .. } = *self;
+        let runs = options.workers.map(scenarios, self.go_on, &|scenario, go_on| {
+            // A change may lead to a loop that the original does not have.
+            let limit = scenario.budget.map_or(EVENT_BUDGET, |budget| budget.events.min(EVENT_BUDGET));
+            let scenario = Scenario { budget: Some(Budget { events: limit }), ..scenario.clone() };
+            let options = options_for(&scenario, seed, options);
+            let (run, _) = run_with_servers(&scenario, &options, servers, go_on, &mut ()).ok()?;
+            // A run that was interrupted before the harm would seem to have prevented it.
+            go_on().then_some(run)
+        });
+        self.events.update(|events| events + runs.iter().flatten().map(|run| run.events).sum::<u64>());
+        runs
     }
 
     /// Gives a trial the verdict that `rcsim run` would give it.
     pub(super) fn judge(&self, trial: &mut Summary, scenario: &Scenario) {
-        let inputs =
-            RunInputs { scenario, options: &self.options_for(scenario, trial.seed), servers: self.servers };
+        let options = &options_for(scenario, trial.seed, self.options);
+        let inputs = RunInputs { scenario, options, servers: self.servers };
         if judge(trial, inputs, Strictness::default(), self.go_on).is_err() {
             mark_undecided(trial);
         }
     }
+}
 
-    fn options_for(&self, scenario: &Scenario, seed: u64) -> Options {
-        Options {
-            keep: Keep::Nothing,
-            until_ns: self.options.until_ns,
-            operations: scenario.clients.iter().any(|it| it.wait.is_some()),
-            known_weaknesses: self.options.known_weaknesses,
-            ..Options::seeded(seed)
-        }
+fn options_for(scenario: &Scenario, seed: u64, original: &Options) -> Options {
+    Options {
+        seed,
+        keep: Keep::Nothing,
+        operations: scenario.clients.iter().any(|it| it.wait.is_some()),
+        history: false,
+        ..*original
     }
 }
 

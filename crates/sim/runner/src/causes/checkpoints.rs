@@ -6,7 +6,7 @@ use rcsim_protocol::RuleSet;
 use crate::judged_run::JudgedRun;
 
 /// All copies together have at most about so many nodes.
-const NODES_KEPT: usize = 600;
+pub(super) const NODES_KEPT: usize = 600;
 
 /// What an experiment does to its run, between two events.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -23,6 +23,8 @@ pub(super) enum Change {
 #[derive(Clone, PartialEq, Eq)]
 pub(super) struct Course {
     pub(super) seed: u64,
+    /// The factor by which the clients' rates are divided.
+    pub(super) thinning: u64,
     /// The safeguards that stay switched off.
     pub(super) without: RuleSet,
     /// Each change comes before the events of its time, in ns. They are in order of time.
@@ -31,8 +33,9 @@ pub(super) struct Course {
 
 impl Course {
     /// The part before a time.
-    fn before(&self, at_ns: u64) -> (u64, RuleSet, &[(u64, Change)]) {
-        (self.seed, self.without, &self.changes[..self.changes.partition_point(|(it, _)| *it < at_ns)])
+    fn before(&self, at_ns: u64) -> (u64, u64, RuleSet, &[(u64, Change)]) {
+        let changes = &self.changes[..self.changes.partition_point(|(it, _)| *it < at_ns)];
+        (self.seed, self.thinning, self.without, changes)
     }
 }
 
@@ -59,10 +62,10 @@ impl Checkpoints {
         self.0.last().map(|it| (it.at_ns, it.run.clone()))
     }
 
-    pub(super) fn save(&mut self, course: &Course, at_ns: u64, run: &JudgedRun, nodes: usize) {
+    pub(super) fn save(&mut self, course: &Course, at_ns: u64, run: JudgedRun, nodes: usize) {
         if self.0.len() > NODES_KEPT / nodes.max(6) {
             self.0.remove(0);
         }
-        self.0.push(Checkpoint { course: course.clone(), at_ns, run: run.clone() });
+        self.0.push(Checkpoint { course: course.clone(), at_ns, run });
     }
 }

@@ -1,31 +1,27 @@
-//! Repeats a run with only some of its suspects, and counts the work.
+//! Prepares the experiments on one run, and counts their work.
 
 use std::sync::Arc;
 
 use rcsim_observe::impact::Executed;
 use rcsim_observe::{Place, Summary};
-use rcsim_protocol::{RuleSet, SharedSort};
-use rcsim_scenario::{Action, FailoverOption, RunEnd, Scenario, Span, Target};
-use rcsim_world::{FixedTargets, ReplayChange, Withholding};
+use rcsim_protocol::SharedSort;
+use rcsim_scenario::{RunEnd, Scenario, Span};
+use rcsim_world::{FixedTargets, Withholding};
 
 use super::FinishedRun;
-use super::checkpoints::{Change, Checkpoints, Course};
+use super::checkpoints::{Change, Checkpoints, Course, NODES_KEPT};
+use super::experiment::Experiment;
 use super::roles::{Roles, victims};
 use super::suspects::{Lineup, Suspect};
-use crate::judged_run::JudgedRun;
-use crate::options::{Keep, Options};
-use crate::run::{ASK_EVERY, run_to_end};
 
-/// An experiment is given up after twice the events of the original, plus these.
-const SPARE_EVENTS: u64 = 500_000;
 /// Starting and judging a run costs about as much as so many events.
-const FIXED_EVENTS: u64 = 1_000;
+pub(super) const FIXED_EVENTS: u64 = 1_000;
 /// No search ends with fewer experiments than this.
 const FEWEST_RUNS: u64 = 6;
-/// An experiment leaves about so many checkpoints at most.
-const CHECKPOINTS_PER_RUN: u64 = 12;
+/// The most experiments that run side by side. Their results and checkpoints are in memory together.
+const LARGEST_BATCH: u64 = 8;
 /// The roles are set at least this long before the first suspect, or else at the start, in ns.
-const SETTLING_NS: u64 = 30_000_000_000;
+pub(super) const SETTLING_NS: u64 = 30_000_000_000;
 /// The time for each of those manual failovers, in ns.
 pub(super) const FAILOVER_NS: u64 = 300_000_000;
 
@@ -41,11 +37,13 @@ pub(super) struct Experiments<'a> {
     roles: Roles,
     /// Whether an experiment first promotes the replicas that were masters in the user's run.
     pub(super) sets_roles: bool,
+    /// The factor by which the clients' rates are divided.
+    pub(super) thinning: u64,
     /// The commands that the present experiment withholds.
     withholding: Option<Withholding>,
     checkpoints: Checkpoints,
     runs_left: u64,
-    events_left: u64,
+    pub(super) events_left: u64,
     go_on: &'a dyn Fn() -> bool,
 }
 
@@ -70,6 +68,7 @@ impl<'a> Experiments<'a> {
             suspects,
             roles: Roles::of(&plan, run),
             sets_roles: true,
+            thinning: 1,
             withholding: None,
             plan,
             targets: Arc::new(targets),
@@ -117,36 +116,61 @@ impl<'a> Experiments<'a> {
         seed: u64,
         end_ns: Option<u64>,
     ) -> Result<Option<Summary>, OutOfBudget> {
-        if self.runs_left == 0 || self.events_left < FIXED_EVENTS {
-            return Err(OutOfBudget);
-        }
-        self.runs_left -= 1;
-        self.events_left -= FIXED_EVENTS;
-        let course = self.course(kept, seed);
-        let period_ns = self.original.options.until_ns.unwrap_or(self.plan.until.as_nanos());
-        let last_ns = end_ns.unwrap_or(u64::MAX).min(period_ns);
-        let copy = self.checkpoints.latest(&course, last_ns);
-        let Some((from_ns, mut run)) = copy.or_else(|| self.start(&course)) else { return Ok(None) };
+        self.run_first_seeds(kept, &[seed], end_ns).pop().ok_or(OutOfBudget)
+    }
 
-        // A controller also acts while the run waits for the recovery.
-        if let Some(withholding) = self.withholding.as_ref().filter(|it| it.period.start > last_ns) {
-            run.world_mut().withhold(withholding.clone());
+    /// Like [`Experiments::run`] for the first few of these seeds, side by side. No result at all means [`OutOfBudget`].
+    ///
+    /// Their number does not depend on the cores, so neither do the checkpoints and the budget of later experiments.
+    pub(super) fn run_first_seeds(
+        &mut self,
+        kept: &[usize],
+        seeds: &[u64],
+        end_ns: Option<u64>,
+    ) -> Vec<Option<Summary>> {
+        if self.events_left < FIXED_EVENTS {
+            return Vec::new();
         }
-        let handled = run.engine().handled();
-        let affordable = handled.saturating_add(self.events_left);
-        let limit = affordable.min(2 * self.original.summary.events + SPARE_EVENTS);
-        let is_on_course = self.follow(&mut run, &course, kept, from_ns..=last_ns, limit);
-        let (events, summary) = if is_on_course {
-            self.finish(run, end_ns, period_ns, limit)
-        } else {
-            (run.engine().handled(), None)
-        };
+        let FinishedRun { summary, options, .. } = self.original;
+        let affordable = self.events_left / (summary.events / self.thinning + FIXED_EVENTS);
+        let fitting = (NODES_KEPT / summary.nodes.len().max(1)) as u64;
+        // A user's program may have effects outside of the run.
+        let most = if self.plan.runs_programs() { 1 } else { LARGEST_BATCH.min(fitting) };
+        let count = affordable.min(most).max(1).min(self.runs_left) as usize;
 
-        self.events_left = self.events_left.saturating_sub(events - handled);
-        if events >= affordable || !(self.go_on)() {
-            return Err(OutOfBudget);
+        let mut batch = Vec::new();
+        for seed in seeds.iter().take(count) {
+            let experiment = Experiment {
+                original: self.original,
+                suspects: &self.suspects,
+                plan: &self.plan,
+                targets: &self.targets,
+                withholding: self.withholding.as_ref(),
+                course: self.course(kept, *seed),
+                kept,
+                promotions_ns: self.promotions_ns(kept),
+                end_ns,
+                most_events: self.events_left - FIXED_EVENTS,
+            };
+            let copy = self.checkpoints.latest(&experiment.course, experiment.last_change_ns());
+            batch.push((experiment, copy));
         }
-        Ok(summary)
+        let results =
+            options.workers.map(batch, self.go_on, &|(experiment, copy), go_on| experiment.run(copy, go_on));
+
+        let mut summaries = Vec::new();
+        for result in results {
+            self.runs_left -= 1;
+            self.events_left = self.events_left.saturating_sub(FIXED_EVENTS + result.events);
+            if self.events_left == 0 || !(self.go_on)() {
+                break;
+            }
+            for (at_ns, copy) in result.copies {
+                self.checkpoints.save(&result.course, at_ns, copy, summary.nodes.len());
+            }
+            summaries.push(result.summary);
+        }
+        summaries
     }
 
     /// Like [`Experiments::run`], without some commands of a controller.
@@ -172,120 +196,12 @@ impl<'a> Experiments<'a> {
         changes.extend(times.zip(self.masters(kept).into_iter().map(Change::Promote)));
         changes.extend(self.withholding.iter().map(|it| (it.period.start, Change::Withhold)));
         changes.shared_sort_by_key(|(at_ns, _)| *at_ns);
-        Course { seed, without: kept.iter().filter_map(|it| self.suspects[*it].safeguard).collect(), changes }
+        let without = kept.iter().filter_map(|it| self.suspects[*it].safeguard).collect();
+        Course { seed, thinning: self.thinning, without, changes }
     }
 
     /// When the roles are set. In a long run that is late, so that experiments share the quiet time before.
     fn promotions_ns(&self, kept: &[usize]) -> u64 {
         self.first_start_ns(kept).saturating_sub(SETTLING_NS) / SETTLING_NS * SETTLING_NS + FAILOVER_NS
-    }
-
-    fn start(&mut self, course: &Course) -> Option<(u64, JudgedRun)> {
-        let mut plan = self.plan.clone();
-        let still_off = |rules: RuleSet| rules.iter().filter(|it| course.without.contains(*it)).collect();
-        plan.cluster.without = still_off(plan.cluster.without);
-        plan.cluster.nodes.iter_mut().for_each(|node| node.without = still_off(node.without));
-        let options =
-            Options { seed: course.seed, keep: Keep::Story, history: false, ..self.original.options.clone() };
-        let mut run = JudgedRun::of_scenario(&plan, &options, self.original.servers, &mut ()).ok()?;
-        run.act(|world, schedule| {
-            world.change_replay(ReplayChange::FixTargets(Arc::clone(&self.targets)), schedule)
-        });
-        self.save(course, 0, &run);
-        Some((0, run))
-    }
-
-    fn save(&mut self, course: &Course, at_ns: u64, run: &JudgedRun) {
-        // A real process is copied by running it again, which saves nothing. No later experiment withholds the same.
-        if self.original.servers.is_empty() && !self.plan.runs_programs() && self.withholding.is_none() {
-            self.checkpoints.save(course, at_ns, run, self.original.summary.nodes.len());
-        }
-    }
-
-    /// Makes the changes of a period, and leaves checkpoints where later experiments may differ: before the roles are set,
-    /// and before each suspect that is kept. Returns `false` if the run was stopped.
-    fn follow(
-        &mut self,
-        run: &mut JudgedRun,
-        course: &Course,
-        kept: &[usize],
-        period: std::ops::RangeInclusive<u64>,
-        limit: u64,
-    ) -> bool {
-        // Only with the user's seed does the first suspect move back and forth.
-        let last_ns = self.promotions_ns(kept);
-        let first_ns = if course.seed == self.original.summary.seed { FAILOVER_NS } else { last_ns };
-        let quiet_times =
-            (0..).map(|step| first_ns + step * SETTLING_NS).take_while(|at_ns| *at_ns <= last_ns);
-        let branches = kept.iter().map(|it| self.suspects[*it].earliest_ns).chain(quiet_times);
-        let mut stops = Vec::from_iter(branches.map(|at_ns| (at_ns, None)));
-        stops.extend(course.changes.iter().map(|(at_ns, change)| (*at_ns, Some(*change))));
-        stops.retain(|(at_ns, _)| period.contains(at_ns));
-        stops.shared_sort_by_key(|(at_ns, change)| (*at_ns, change.is_some()));
-
-        let spacing = (self.original.summary.events / CHECKPOINTS_PER_RUN).max(FIXED_EVENTS);
-        let mut saved = run.engine().handled();
-        for (at_ns, change) in stops {
-            if at_ns > 0 && !self.advance(run, at_ns - 1, limit) {
-                return false;
-            }
-            match change {
-                Some(Change::Omit(index)) => {
-                    let omission = ReplayChange::Omit(&self.suspects[index].steps);
-                    run.act(|world, schedule| world.change_replay(omission, schedule));
-                }
-                Some(Change::Withhold) => {
-                    self.withholding.iter().for_each(|it| run.world_mut().withhold(it.clone()));
-                }
-                Some(Change::Promote(place)) => {
-                    let who = Target::Node(self.original.summary.names.place(place));
-                    let failover = Action::Failover { who, option: FailoverOption::Manual };
-                    run.act(|world, schedule| world.act_now(failover, schedule));
-                }
-                None if run.engine().handled()
-                    >= saved + if at_ns == last_ns { FIXED_EVENTS } else { spacing } =>
-                {
-                    saved = run.engine().handled();
-                    self.save(course, at_ns, run);
-                }
-                None => {}
-            }
-        }
-        true
-    }
-
-    fn advance(&self, run: &mut JudgedRun, until_ns: u64, limit: u64) -> bool {
-        run.advance(until_ns, &mut (), &mut |run| {
-            let handled = run.engine().handled();
-            handled >= limit || handled.is_multiple_of(ASK_EVERY) && !(self.go_on)()
-        })
-    }
-
-    /// Runs to the end of the experiment. Returns the number of events by then, and the result if there is one.
-    fn finish(
-        &self,
-        mut run: JudgedRun,
-        end_ns: Option<u64>,
-        period_ns: u64,
-        limit: u64,
-    ) -> (u64, Option<Summary>) {
-        let original = self.original.summary;
-        let is_early = end_ns.is_some_and(|end_ns| end_ns <= period_ns);
-        let mut is_running = self.advance(&mut run, end_ns.unwrap_or(u64::MAX).min(period_ns), limit);
-        // A fault that outlasts `until` keeps the clients going, and a harm in that time is not therefore its doing.
-        if is_running && !is_early && original.impact.healed_ns.is_some() && !run.world().has_open_fault() {
-            is_running =
-                self.advance(&mut run, end_ns.unwrap_or(0).min(original.sim_ns).max(period_ns), limit);
-        }
-        if !is_running || run.world().binaries().has_failed() {
-            return (run.engine().handled(), None);
-        }
-        let summary = if is_early {
-            run.judge_now();
-            run.finish()
-        } else {
-            run_to_end(run, self.original.options.until_ns, limit, self.original.servers, self.go_on)
-        };
-        (summary.events, Some(summary).filter(|it| it.events < limit))
     }
 }

@@ -208,7 +208,8 @@ fn long_outages(run: &Summary, counts_writes: bool, most_ns: u64) -> Vec<Harm> {
         let is_same =
             move |it: &Downtime| it.length_ns() > most_ns && it.from_ns < until_ns && from_ns < it.until_ns;
         let kind = Harm::of_downtime(outage, counts_writes)?.kind;
-        let harm = Harm::new(kind, until_ns, move |other| all(other, counts_writes).iter().any(is_same));
+        let harm =
+            Harm::new(kind, until_ns, move |other| all(other, counts_writes).iter().any(is_same)).of_nodes();
         Some(harm.ending_at(until_ns.saturating_add(most_ns)).shown_at(from_ns + most_ns))
     };
     outages.into_iter().filter_map(harm_of).collect()

@@ -9,6 +9,7 @@ use rcsim_protocol::{SharedSort, SlotSet};
 use rcsim_scenario::{FaultTimes, LostWrites};
 
 use super::FinishedRun;
+use crate::thinning::{MOST_THINNING, thinning_for_losses};
 
 const SECOND_NS: u64 = 1_000_000_000;
 /// Writes that one node is found to lack within this time of each other are one loss, in ns.
@@ -28,12 +29,16 @@ pub struct Harm {
     /// When it can be seen best, in ns.
     pub(super) shown_ns: u64,
     pub(super) is_testable: bool,
-    pub(super) is_in: RunTest,
+    /// Recognises it in a run whose clients were thinned by this factor.
+    pub(super) is_in: ThinnedRunTest,
+    /// The greatest factor by which the clients may be thinned.
+    pub(super) most_thinning: u64,
     /// If it is a missed expectation that may need a fault or an action to be met: whether another run meets that.
     pub(super) is_met: Option<RunTest>,
 }
 
 type RunTest = Box<dyn Fn(&Summary) -> bool>;
+type ThinnedRunTest = Box<dyn Fn(&Summary, u64) -> bool>;
 
 impl Harm {
     /// A harm that `is_in` recognises in a whole run, and to which nothing after `at_ns` has added.
@@ -45,7 +50,8 @@ impl Harm {
             about: None,
             shown_ns: at_ns,
             is_testable: true,
-            is_in: Box::new(is_in),
+            is_in: Box::new(move |run, _| is_in(run)),
+            most_thinning: 1,
             is_met: None,
         }
     }
@@ -69,6 +75,11 @@ impl Harm {
     #[must_use]
     pub fn of_entry(self, id: Option<String>) -> Harm {
         Harm { about: id, ..self }
+    }
+
+    /// The same harm, which is recognised without a look at the clients.
+    pub(super) fn of_nodes(self) -> Harm {
+        Harm { most_thinning: MOST_THINNING, ..self }
     }
 
     /// The same harm, which shows by this time or never.
@@ -122,7 +133,7 @@ impl Harm {
         let class =
             classes.chunk_by(|a, b| a == b).max_by_key(|alike| alike.len()).map_or(classes[0], |it| it[0]);
 
-        let is_in = move |other: &Summary| {
+        let is_in = move |other: &Summary, thinning: u64| {
             // The writes must be as old. Any power loss costs the last second, but older writes need a further fault.
             let period = first_ns.saturating_sub(SECOND_NS)..=last_ns + SECOND_NS;
             let is_alike = |loss: &&Loss| {
@@ -134,10 +145,14 @@ impl Harm {
             let is_as_late = |loss: &&Loss| {
                 loss.noticed_ns + slack_ns >= noticed_ns || loss.acknowledged_ns + SECOND_NS >= last_ns
             };
-            alike.len() as u64 * LOSS_SHARE >= count && alike.iter().any(is_as_late)
+            alike.len() as u64 * thinning * LOSS_SHARE >= count && alike.iter().any(is_as_late)
         };
         let kind = HarmKind::LostWrites { count, owner, class, acknowledged_ns: first_ns..=last_ns };
-        Harm::new(kind, noticed_ns, is_in).ending_at(noticed_ns + slack_ns)
+        Harm {
+            is_in: Box::new(is_in),
+            most_thinning: thinning_for_losses(count),
+            ..Harm::new(kind, noticed_ns, |_| false).ending_at(noticed_ns + slack_ns)
+        }
     }
 
     /// The losses of the data set, the largest first.
@@ -151,6 +166,7 @@ impl Harm {
                 let alike = other.impact.data_losses.iter().filter(|it| overlap(&it.slots, &loss.slots));
                 alike.map(|it| it.count.keys).sum::<u64>() * LOSS_SHARE >= loss.count.keys
             })
+            .of_nodes()
         });
         harms.collect()
     }
@@ -164,7 +180,7 @@ impl Harm {
             let all = if counts_writes { &other.impact.write_downtimes } else { &other.impact.downtimes };
             time_down(all, &slots, &period) * 2 > period.end - period.start
         };
-        Harm::new(kind, until_ns, is_in).ending_at(until_ns).shown_at(shown_ns)
+        Harm::new(kind, until_ns, is_in).ending_at(until_ns).shown_at(shown_ns).of_nodes()
     }
 
     /// The part of an outage that lasted longest for a reason of its own. With `counts_writes`, it is one of the periods
@@ -199,6 +215,7 @@ impl Harm {
                 })
             })
         })
+        .of_nodes()
     }
 
     /// An event. Another run must have it at the same node, at about the same time.

@@ -15,9 +15,11 @@ use rcsim_observe::Summary;
 use rcsim_observe::impact::{NeededCommand, Odds, SearchOutcome, TestedHarm};
 use rcsim_world::Withholding;
 
+use super::FinishedRun;
 use super::experiments::{Experiments, OutOfBudget};
 use super::harm::Harm;
 use super::story::{Sighting, sightings};
+use crate::thinning::thinning;
 
 /// Other seeds are tried until so many have the harm, or twice as many if that leaves a doubt.
 const ENOUGH_HITS: u64 = 4;
@@ -70,36 +72,74 @@ enum Removable {
 }
 
 pub(super) fn cause_of(harm: &Harm, experiments: &mut Experiments<'_>) -> TestedHarm {
-    let run = experiments.original.summary;
-    let suspects = &experiments.suspects;
-    let is_given = |index: &usize| {
-        suspects[*index].executions.iter().any(|it| Some(&run.faults[it.fault].id) == harm.about.as_ref())
-    };
-    let (given, mut all): (Vec<usize>, Vec<usize>) = (0..suspects.len()).partition(is_given);
-    all.retain(|index| suspects[*index].start_ns <= harm.at_ns);
-    let mut search = Search {
-        harm,
-        experiments,
-        trials: BTreeMap::new(),
-        kept: all.clone(),
-        all,
-        given,
-        premises: Vec::new(),
-        defeated: Vec::new(),
-        role_changes: Vec::new(),
-        second_way: Vec::new(),
-        commands: Vec::new(),
-        seed: run.seed,
-        witness: Rc::default(),
-        has_restarted: false,
-    };
+    let FinishedRun { scenario, summary, .. } = experiments.original;
+    experiments.thinning = thinning(scenario, summary, harm.most_thinning);
+    if experiments.thinning > 1 {
+        let events = experiments.events_left;
+        if let Some(tested) = Search::new(harm, experiments).with_thinned_clients() {
+            return tested;
+        }
+        experiments.thinning = 1;
+        experiments.events_left = events;
+    }
+
+    let mut search = Search::new(harm, experiments);
     let outcome = search.run().unwrap_or(SearchOutcome::OutOfBudget);
     // The commands are known even if the budget ends here.
     _ = search.confirm_commands();
     search.result(outcome)
 }
 
-impl Search<'_, '_> {
+impl<'s, 'a> Search<'s, 'a> {
+    fn new(harm: &'s Harm, experiments: &'s mut Experiments<'a>) -> Search<'s, 'a> {
+        let run = experiments.original.summary;
+        let suspects = &experiments.suspects;
+        let is_given = |index: &usize| {
+            suspects[*index].executions.iter().any(|it| Some(&run.faults[it.fault].id) == harm.about.as_ref())
+        };
+        let (given, mut all): (Vec<usize>, Vec<usize>) = (0..suspects.len()).partition(is_given);
+        all.retain(|index| suspects[*index].start_ns <= harm.at_ns);
+        Search {
+            harm,
+            experiments,
+            trials: BTreeMap::new(),
+            kept: all.clone(),
+            all,
+            given,
+            premises: Vec::new(),
+            defeated: Vec::new(),
+            role_changes: Vec::new(),
+            second_way: Vec::new(),
+            commands: Vec::new(),
+            seed: run.seed,
+            witness: Rc::default(),
+            has_restarted: false,
+        }
+    }
+
+    /// `None` if the harm stays away with fewer requests, or if what remains does not have it at the full rate.
+    fn with_thinned_clients(mut self) -> Option<TestedHarm> {
+        let outcome = self.run().unwrap_or(SearchOutcome::OutOfBudget);
+        if matches!(outcome, SearchOutcome::NotRepeated) {
+            return None;
+        }
+
+        // The reduced scenario has the user's clients, and must repeat the harm with the seed that the result names.
+        let is_whole = self.kept == self.all && self.seed == self.experiments.original.summary.seed;
+        if !is_whole {
+            self.trials.clear();
+            self.experiments.thinning = 1;
+            let events = self.experiments.events_left;
+            self.experiments.events_left = u64::MAX;
+            let repeats = self.adopt(self.kept.clone(), self.seed);
+            self.experiments.events_left = events;
+            if !repeats.ok()? {
+                return None;
+            }
+        }
+        Some(self.result(outcome))
+    }
+
     fn run(&mut self) -> Result<SearchOutcome, OutOfBudget> {
         if !self.adopt(self.all.clone(), self.seed)? {
             return Ok(SearchOutcome::NotRepeated);
@@ -294,20 +334,21 @@ impl Search<'_, '_> {
     /// The first of the other seeds that have the harm, at most `enough`.
     fn hits(&mut self, suspects: &[usize], enough: u64, seeds: u64) -> Result<Vec<u64>, OutOfBudget> {
         let mut hits = Vec::new();
-        for seed in self.other_seeds(seeds) {
-            if (hits.len() as u64) < enough && self.trial(suspects, seed)?.witness.is_some() {
-                hits.push(seed);
-            }
+        let mut seeds = &self.other_seeds(seeds)[..];
+        // Each missing hit takes at least one further seed, so none of these is tried in vain.
+        while let (needed @ [_, ..], rest) = seeds.split_at(seeds.len().min(enough as usize - hits.len())) {
+            let trials = self.trials(suspects, needed)?;
+            hits.extend(
+                needed.iter().zip(trials).filter(|(_, it)| it.witness.is_some()).map(|(seed, _)| *seed),
+            );
+            seeds = rest;
         }
         Ok(hits)
     }
 
     /// The number of other seeds that have the harm, with whatever roles.
     fn count_harms(&mut self, suspects: &[usize], seeds: u64) -> Result<u64, OutOfBudget> {
-        self.other_seeds(seeds)
-            .into_iter()
-            .map(|seed| Ok(u64::from(self.trial(suspects, seed)?.has_harm)))
-            .sum()
+        Ok(self.trials(suspects, &self.other_seeds(seeds))?.iter().filter(|it| it.has_harm).count() as u64)
     }
 
     fn other_seeds(&self, count: u64) -> Vec<u64> {
@@ -324,22 +365,39 @@ impl Search<'_, '_> {
     }
 
     fn trial(&mut self, suspects: &[usize], seed: u64) -> Result<Trial, OutOfBudget> {
-        let key = (suspects.to_vec(), seed);
-        if let Some(known) = self.trials.get(&key) {
-            return Ok(known.clone());
-        }
+        Ok(self.trials(suspects, &[seed])?.remove(0))
+    }
+
+    /// The result with each of these seeds.
+    fn trials(&mut self, suspects: &[usize], seeds: &[u64]) -> Result<Vec<Trial>, OutOfBudget> {
+        let key = |seed: &u64| (suspects.to_vec(), *seed);
         let kept = self.with_given(suspects);
-        let run = self.experiments.run(&kept, seed, self.harm.end_ns)?;
-        let is_met = run.as_ref().zip(self.harm.is_met.as_ref()).is_some_and(|(run, is_met)| is_met(run));
-        let harmed = run.filter(|run| (self.harm.is_in)(run));
-        let counts = |run: &&Summary| self.experiments.has_same_roles(&kept, run);
-        let trial = Trial {
-            has_harm: harmed.is_some(),
-            is_met,
-            witness: harmed.as_ref().filter(counts).map(sightings),
-        };
-        self.trials.insert(key, trial.clone());
-        Ok(trial)
+        let mut missing =
+            Vec::from_iter(seeds.iter().copied().filter(|it| !self.trials.contains_key(&key(it))));
+        while !missing.is_empty() {
+            let runs = self.experiments.run_first_seeds(&kept, &missing, self.harm.end_ns);
+            if runs.is_empty() {
+                return Err(OutOfBudget);
+            }
+            for (seed, run) in missing.drain(..runs.len()).zip(runs) {
+                let trial = run.map(|run| self.trial_of(&kept, &run)).unwrap_or_default();
+                self.trials.insert(key(&seed), trial);
+            }
+        }
+        Ok(seeds.iter().map(|seed| self.trials[&key(seed)].clone()).collect())
+    }
+
+    fn trial_of(&self, kept: &[usize], run: &Summary) -> Trial {
+        let has_harm = self.has_harm(run);
+        Trial {
+            has_harm,
+            is_met: self.harm.is_met.as_ref().is_some_and(|is_met| is_met(run)),
+            witness: (has_harm && self.experiments.has_same_roles(kept, run)).then(|| sightings(run)),
+        }
+    }
+
+    fn has_harm(&self, experiment: &Summary) -> bool {
+        (self.harm.is_in)(experiment, self.experiments.thinning)
     }
 
     fn with_given(&self, suspects: &[usize]) -> Vec<usize> {

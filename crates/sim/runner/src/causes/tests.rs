@@ -1,5 +1,7 @@
 //! Tests of the experiments themselves. Those of the causes that they find are with the command.
 
+use rcsim_observe::impact::{HarmKind, SearchOutcome};
+
 use super::experiments::Experiments;
 use super::*;
 
@@ -57,5 +59,27 @@ fn the_budget_ends_the_experiments() {
         let mut experiments = start(1);
         assert!(experiments.run(&[], 1, None).is_ok());
         assert!(experiments.run(&[], 2, None).is_err());
+    });
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_harm_that_needs_the_full_rate_is_searched_at_the_full_rate() {
+    with_experiments(|original, start| {
+        let paused = |run: &Summary| executions(run, "random").len();
+        let due = original.impact.requests.due();
+        let fewest = std::rc::Rc::new(std::cell::Cell::new(due));
+        let seen = fewest.clone();
+        let is_in = move |run: &Summary| {
+            seen.update(|fewest| fewest.min(run.impact.requests.due()));
+            2 * run.impact.requests.due() > due && paused(run) > 0
+        };
+        let harm =
+            Harm::new(HarmKind::Other("a pause under load".to_owned()), original.sim_ns, is_in).of_nodes();
+
+        let tested = search::cause_of(&harm, &mut start(100));
+        assert!(5 * fewest.get() < due, "no experiment was thinned: {} of {due} requests", fewest.get());
+        assert!(matches!(tested.outcome, SearchOutcome::Cause { .. }), "{:?}", tested.outcome);
+        assert_eq!(tested.factors.len(), 1);
     });
 }

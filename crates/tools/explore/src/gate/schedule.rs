@@ -274,7 +274,7 @@ impl Search<'_, '_, '_> {
         };
         let tally = self.tally.clone();
         let wall = self.clock.timer.elapsed();
-        let mut swept = Swept { tally, stop, fresh: self.fresh, wall };
+        let mut swept = Swept { tally, stop, fresh: self.fresh, wall, jobs: 1 };
         let has_open_cases = !self.evidence.open(&self.suspects.cases, Side::Patched).is_empty();
         // Pairs after a missing one are not examined, and a pair that was aborted may have been a hang.
         let has_gap = self.examined < self.begun.max(self.evidence.pairs.len() as u64);

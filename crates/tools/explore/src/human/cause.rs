@@ -4,13 +4,14 @@ use rcsim_observe::Verdict;
 use rcsim_report::answer::AnswerRow;
 use rcsim_report::causes::harm_in_words;
 use rcsim_report::secrets::Secrets;
-use rcsim_runner::{FinishedRun, Keep, Options, Servers};
+use rcsim_runner::{FinishedRun, Keep, Options, Servers, Workers};
 
 use super::verdict::Example;
 use crate::outcome::RunConclusion;
 use crate::signature::Signature;
 use crate::sweep::{Method, Swept};
 use crate::sweep_definition::SweepDefinition;
+use crate::threads::{ALL_CORES, cores};
 
 /// Searches for that cause by repeating the seed. Users' programs and server binaries are left to `rcsim explain`.
 pub fn cause_rows(
@@ -34,7 +35,9 @@ pub fn cause_rows(
         },
         _ => None,
     };
-    let rows = failure.and_then(|(seed, signature)| search(description, seed, signature, has_details, go_on));
+    let workers = if swept.jobs >= cores() { ALL_CORES } else { Workers::CALLER };
+    let rows = failure
+        .and_then(|(seed, signature)| search(description, seed, signature, has_details, workers, go_on));
     rows.unwrap_or_default()
 }
 
@@ -44,12 +47,13 @@ fn search(
     seed: u64,
     signature: Option<&Signature>,
     has_details: bool,
+    workers: Workers,
     go_on: &dyn Fn() -> bool,
 ) -> Option<Vec<AnswerRow>> {
     let servers = &Servers::default();
     let sweep = description.sweep().ok()?;
     let scenario = &sweep.resolved(seed, servers).ok()?;
-    let options = &Options { keep: Keep::Story, ..sweep.options(seed) };
+    let options = &Options { keep: Keep::Story, workers, ..sweep.options(seed) };
     let summary = &rcsim_runner::run_observed(scenario, options, go_on, &mut ());
     let run = FinishedRun { scenario, options, servers, summary };
 

@@ -36,8 +36,11 @@ impl Shrink {
         if !self.servers.is_empty() || plan.runs_programs() {
             return Vec::new();
         }
-        let options =
-            Options { known_weaknesses: self.known_weaknesses, ..Options::seeded(plan.seed.unwrap_or(1)) };
+        let options = Options {
+            known_weaknesses: self.known_weaknesses,
+            workers: crate::ALL_CORES,
+            ..Options::seeded(plan.seed.unwrap_or(1))
+        };
         let search = || {
             let summary = &rcsim_runner::run_observed(plan, &options, go_on, &mut ());
             let run = FinishedRun { scenario: plan, options: &options, servers: &self.servers, summary };

@@ -46,7 +46,7 @@ impl Search<'_, '_> {
                 let Some(run) = self.run_without(&withholding, &self.all.clone(), self.seed)? else {
                     continue;
                 };
-                if !(self.harm.is_in)(&run) {
+                if !self.has_harm(&run) {
                     needed.push(self.narrowed_to_last(Prevention { series, withholding, run })?);
                     self.commands = without_preludes(&mut needed);
                     break;
@@ -66,7 +66,7 @@ impl Search<'_, '_> {
                 ..whole.withholding.clone()
             };
             if let Some(run) = self.run_without(&withholding, &self.all.clone(), self.seed)?
-                && !(self.harm.is_in)(&run)
+                && !self.has_harm(&run)
             {
                 whole.series.interventions.drain(..last);
                 return Ok(Prevention { series: whole.series, withholding, run });
@@ -89,9 +89,8 @@ impl Search<'_, '_> {
             withholding.period.start = withholding.period.start.saturating_sub(LONGEST_PAUSE_NS);
             let mut odds = Odds::default();
             for &seed in &seeds {
-                let has_harm = self
-                    .run_without(&withholding, &self.kept.clone(), seed)?
-                    .map(|run| (self.harm.is_in)(&run));
+                let has_harm =
+                    self.run_without(&withholding, &self.kept.clone(), seed)?.map(|run| self.has_harm(&run));
                 odds.seeds += u64::from(has_harm.is_some());
                 odds.hits += u64::from(has_harm == Some(true));
             }
