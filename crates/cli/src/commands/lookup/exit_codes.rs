@@ -17,8 +17,9 @@ const ALL: [ExitCode; 9] = [
     ExitCode {
         number: "0",
         verdict: Some("passed"),
-        meaning: "No invariant was violated, apart from known weaknesses and expected findings, and every expectation was \
-                  met. Invariants may still be unjudged, writes lost or the cluster down: see the lines below the verdict.",
+        meaning: "Every expectation was met, no invariant was violated apart from known weaknesses and expected findings, \
+                  and the run left no harm that the scenario does not accept. An outage that has ended, and the loss of a \
+                  master's last writes, are no harm: see the lines below the verdict.",
         after_test: "the search has no finding that fails it.",
     },
     ExitCode {
@@ -50,9 +51,9 @@ const ALL: [ExitCode; 9] = [
     ExitCode {
         number: "5",
         verdict: Some("inconclusive"),
-        meaning: "The run did not test what it should: a fault had no effect, an expected event never happened or cannot \
-                  be observed, no cluster was formed, or, with --require-judged, an invariant was not judged. The verdict \
-                  line names the cause. JSON calls this verdict \"vacuous\".",
+        meaning: "No check has failed, but the run has not earned a pass. It tested too little, for example because a fault \
+                  had no effect, or it left a harm such as a lasting outage, or it passes only with an assumed value. The \
+                  verdict line has the reason. JSON calls this verdict \"vacuous\".",
         after_test: "there is no certain bug: the findings are for a person to review, a test ended before its fault \
                      did, or the program is flaky or depends on what Redis does not guarantee. Without such a finding, \
                      the faults did not reach its requests.",
