@@ -14,16 +14,13 @@ fn blocks(page: &str) -> Vec<(&str, &str)> {
     fenced.filter_map(|block| block.split_once('\n')).collect()
 }
 
-/// Runs all commands of a page. `saved` is the name under which the page saves its first JSON block.
-fn follow(page: &str, mut saved: Option<&str>) {
+/// Runs all commands of a page.
+fn follow(page: &str) {
     let folder = empty_folder(&format!("follow-{}", page.replace(['/', '.'], "-")));
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(page);
     let text = fs::read_to_string(path).expect("the page is there");
     let mut followed = 0;
     for (language, block) in blocks(&text) {
-        if let Some(name) = saved.take_if(|_| language == "json") {
-            fs::write(folder.join(name), block).expect("a scratch file");
-        }
         let is_command = |line: &&str| line.starts_with("rcsim ") && language == "text";
         for line in block.lines().filter(is_command) {
             // Text after several blanks is a comment.
@@ -56,11 +53,11 @@ fn run(line: &str, folder: &Path) -> CommandOutput {
 #[test]
 #[ignore = "slow"]
 fn the_first_steps_of_the_readme_run_as_they_stand() {
-    follow("README.md", Some("chaos.json"));
+    follow("README.md");
 }
 
 #[test]
 #[ignore = "slow"]
 fn the_pages_about_findings_run_as_they_stand() {
-    follow("docs/reference/sweeps/explore.md", None);
+    follow("docs/reference/sweeps/explore.md");
 }
