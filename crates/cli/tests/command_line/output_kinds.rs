@@ -58,7 +58,7 @@ const READERS: [&str; 4] = ["--server", "--baseline", "--expect", "--patch"];
 
 const NODES: &str =
     "07c37dfeb235213a872192d90877d0cd55635b91 10.0.0.1:6379@16379 myself,master - 0 0 1 connected 0-16383";
-const LOG: &str = include_str!("../../../../docs/guides/night.log");
+const LOG: &str = include_str!("../../../../docs/reference/imports/night.log");
 
 fn workplace(name: &str) -> PathBuf {
     let folder = folder_with_scenario(name);

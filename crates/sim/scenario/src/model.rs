@@ -139,7 +139,7 @@ object! {
         pub seed: Option<u64> = optional("seed", r#""0x51ed270b""#).of(ValueKind::Seed),
         /// Whether cluster bus messages are encoded to bytes.
         pub wire: Wire = with_default("wire", r#""fast""#, r#""checked""#),
-        /// The [harms](../reference/exit-codes.md#what-a-pass-means) and known weaknesses that do not keep the run from
+        /// The [harms](../concepts/pass.md#harms) and known weaknesses that do not keep the run from
         /// passing, even with `--known-weaknesses fail`. A weakness is named by its ID or by its finding.
         pub accept: Vec<String> =
             with_default("accept", "[]", r#"["lost-data", "EL-05"]"#).of(ValueKind::List(0, &ValueKind::Weakness)),

@@ -41,7 +41,7 @@ pub(super) fn words() -> Vec<Meaning> {
 
 pub(super) fn situations() -> impl Iterator<Item = Meaning> {
     Situation::all().iter().map(|situation| {
-        let text = format!("{}\n\nMore: docs/guides/test-client.md\n", situation.description);
+        let text = format!("{}\n\nMore: docs/reference/test-client.md\n", situation.description);
         Meaning::new(situation.name, "a situation of `rcsim test-client`", &text)
     })
 }

@@ -26,13 +26,13 @@ macro_rules! page {
     };
 }
 
-const REPORTS: Page = page!("reference/exit-codes.md");
+const REPORTS: Page = page!("reference/report.md");
 const SEARCH: Page = page!("guides/test.md");
 const SEARCH_RUNS: Page = page!("reference/programs/test-runs.md");
-const CLIENT_SUITE: Page = page!("guides/test-client.md");
+const CLIENT_SUITE: Page = page!("reference/test-client.md");
 
 const TABLES: [Table; 8] = [
-    Table { page: page!("concepts/glossary.md"), heading: "Term", kind: "a term of rcsim" },
+    Table { page: page!("reference/glossary.md"), heading: "Term", kind: "a term of rcsim" },
     Table { page: REPORTS, heading: "Row", kind: "a row of a report's summary" },
     Table { page: REPORTS, heading: "Cause in JSON", kind: "a reason why slots are not served" },
     Table { page: SEARCH, heading: "Outcome", kind: "an outcome of `rcsim test`" },

@@ -55,7 +55,7 @@ an AOF rewrite, it gets `repl-diskless-sync-delay` plus 5 s after that.
 Real replicas retry forever in four cases, which are exempt: `replication-denied`, `unreadable-snapshot`,
 `replica-output-limit` and `failed-save`.
 
-With [data of real size](../guides/real-size.md), the run waits while a replica makes progress, until it is less than a
+With [data of real size](../reference/scenarios/real-size.md), the run waits while a replica makes progress, until it is less than a
 second behind. Three full syncs that end at the output buffer limit, with no fault between them, are a violation.";
 
 /// The round trips from a connection attempt to the first command of the stream (RP-9), with two to spare.
