@@ -172,11 +172,11 @@ fn second_way_in_words(run: &Summary, harm: &TestedHarm) -> Option<String> {
         entry => format!("[{}]", run.faults[entry.executions()[0].fault].id),
     };
     let together = match Vec::from_iter(shared.iter().map(name)) {
-        names if names.is_empty() => "without the cause above".to_owned(),
+        names if names.is_empty() => "even without the cause above".to_owned(),
         names => format!("together with {}", enumerated(&names, "and")),
     };
     (!own.is_empty()).then(|| {
-        format!("in this run, this is enough too, {together}: {}", factors_in_words(run, &own, true))
+        format!("{together}, this does the same harm in this run: {}", factors_in_words(run, &own, true))
     })
 }
 

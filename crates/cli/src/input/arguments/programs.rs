@@ -8,8 +8,8 @@ pub(crate) struct ProgramArguments {
     /// Let the scenario run the programs of its `exec` entries. Read the file first: this is no sandbox
     #[arg(long)]
     pub(crate) allow_exec: bool,
-    /// Pass this environment variable on to PROGRAM; repeatable. Its value is not stored, and is masked in
-    /// all outputs if it has 8 bytes or more
+    /// Pass this environment variable on to PROGRAM; repeatable. Its value is masked in all outputs if it has
+    /// 8 bytes or more. It is not stored, unless it is also a password of the nodes that gets no placeholder
     #[arg(long = "env", value_name = "NAME", value_parser = variable_name, requires = "words")]
     pub(crate) variables: Vec<String>,
     /// Put the nodes on 127.0.0.1, from this port on, where a project expects its local cluster
