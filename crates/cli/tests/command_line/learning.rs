@@ -13,7 +13,7 @@ const HEAD: &str = "\
 Each of these fifteen lessons is a simulated run that pauses at the important moments, to show what has happened and
 what the nodes believe. In a terminal, `rcsim learn` also lets you answer questions, go back, ask why something
 happened, and break the cluster yourself. The nodes behave like Redis 7.0.15, and
-[later versions](../rules/20-later-versions.md) differ in details.
+[later versions](../rules/20-later-versions.md) differ in details. Lesson 14 shows one of them, on Valkey 9.2.
 
 The lessons are ordinary [scenarios](../../scenarios/course) with the key [`lesson`](scenario-reference.md#lesson-step).
 

@@ -174,6 +174,18 @@ const CLAIMS = [
     },
     { "one vote each": (s) => s.who("vote-received") === "n7 n4" && s.isDown(), "✓a new election, in a higher epoch": (s) => s.at(30_000).who("election-won", { epoch: 11 }) },
     { "n4 asks alone, and gets both votes": (s) => s.who("election-started") === "n4 n7 n4" && s.who("election-won", { epoch: 11, votes: 2 }) === "n4", "more than 12 seconds": (s) => s.since("vote-received") > 12_000, "n7 has planned to try again too": (s) => s.events("election-scheduled", { node: "n7" }).length === 2 },
+    { "n1 is a master again, with the replicas n4 and n7": (s) => s.owners(0) === "n1" && s.masterOf("n4") + s.masterOf("n7") === "n1n1" && s.isUp() },
+    {
+      "split again, in epoch 13": (s) => s.who("vote-granted", { epoch: 13, candidate: "n4" }) === "n2" && s.who("vote-granted", { epoch: 13, candidate: "n7" }) === "n3",
+      "a refusal is a message": (s) => s.flying("auth-nack") === 2,
+      "both know that n1 has failed": (s) => s.think("n1", "F") === s.running.length,
+      "✓give up, and plan a new election": (s) => s.at(s.t + 20).who("cannot-failover", { why: "refused" }) === "n7",
+    },
+    {
+      "Both replicas gave up at the first refusal": (s) => s.who("cannot-failover", { why: "refused" }) === "n7 n4",
+      "n4 has won the votes of epoch 14": (s) => s.who("election-won", { epoch: 14 }) === "n4",
+      "less than a second": (s) => s.since("election-started", { epoch: 13 }) < 1000,
+    },
   ],
   [
     { "the connection breaks": (s) => /closed the connection/.test(s.printed), "✓nothing": (s) => s.who("keys-changed", { node: "n1" }) },
