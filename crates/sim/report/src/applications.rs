@@ -28,6 +28,9 @@ const LINES_AT_EACH_END: usize = 6;
 /// The number of an application's waits that are listed.
 const WAITS_SHOWN: usize = 3;
 
+/// How to see the lines of an application's output that the story leaves out. It is of use only in a terminal.
+pub const HIDDEN_OUTPUT_HINT: &str = "-v shows them";
+
 /// The next step if two runs of a program with one seed differ.
 pub const WHY_RUNS_DIFFER: &str = "a program does not repeat if it takes random numbers from the processor (RDRAND), or if \
     it depends on addresses of code or of the stack, which a container can keep random";
@@ -67,7 +70,7 @@ pub(crate) fn story(run: &Summary, level: Interest) -> Vec<StoryLine> {
                     Symbol::Rest,
                     "prints",
                     format!("{} more lines", hidden.len()),
-                    "-v shows them".to_owned(),
+                    HIDDEN_OUTPUT_HINT.to_owned(),
                 );
             }
         }

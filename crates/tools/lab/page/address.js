@@ -118,7 +118,7 @@ export class Address {
     }
     const plan = await read(link);
     const { branches } = this.screen;
-    if (link.lesson) {
+    if (link.lesson && !branches.twinOf(plan)?.lesson) {
       await this.course.openLesson(planOf({ ...plan, seed: String(plan.scenario.seed ?? 1) }), link.introduction ? undefined : { step: link.lesson - 1, ms: link.ms });
       // What was done after that can be taken back, and leads back to the lesson.
       if (!branches.lesson?.isAbout(plan)) branches.change((it) => Object.assign(it, plan));

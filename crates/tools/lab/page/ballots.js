@@ -69,6 +69,7 @@ export function drawCountedVotes(parent, room, ballots) {
  * @param {import("./room.js").Room} room
  * @param {Ballot[]} ballots
  * @param {string[]} names
+ * @returns {string[]} the answers of each master that had no room
  */
 export function drawAnswers(labels, room, ballots, names) {
   /** @type {Map<number, Ballot[]>} */
@@ -76,14 +77,15 @@ export function drawAnswers(labels, room, ballots, names) {
   for (const ballot of ballots) {
     if (ballot.kind !== "counted") answers.set(ballot.voter, [...(answers.get(ballot.voter) ?? []), ballot]);
   }
-  if (answers.size > LABELLED) return;
+  if (answers.size > LABELLED) return [];
+  const unplaced = [];
   for (const [voter, own] of answers) {
     const short = own.map(({ kind, candidate }, index) => `${index ? "then" : names[voter]} ${kind === "granted" ? "voted for" : "refused"} ${names[candidate]}`);
     const full = own.flatMap(({ epoch, why }, index) => (why ? [`${short[index]}:`, ...wrapped(why)] : [short[index], `in epoch ${epoch}`]));
     // A small stage may have room only for the answers themselves.
     const narrowest = short.flatMap((line) => line.split(/ (?=voted|refused)/));
-    for (const lines of [full, short, narrowest]) {
-      if (room.labelNodes(labels, [voter], lines, "")) break;
-    }
+    const hasRoom = [full, short, narrowest].some((lines) => room.labelNodes(labels, [voter], lines, ""));
+    if (!hasRoom) unplaced.push(short.join(", "));
   }
+  return unplaced;
 }

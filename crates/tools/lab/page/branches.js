@@ -1,6 +1,6 @@
 // The branches of the reader. A branch is a plan (a scenario, a seed, and what the reader did) with the way back.
 
-import { isChanged, planOf, spanOf, titleOf } from "lab/plan.js";
+import { isChanged, isSamePlan, planOf, spanOf, titleOf } from "lab/plan.js";
 
 /** @typedef {import("./lesson.js").Lesson} Lesson */
 /** @typedef {import("./types.js").Plan} Plan */
@@ -48,12 +48,44 @@ export class Branches {
   }
 
   /**
-   * Adds a plan as a branch of its own. It takes the place of one in which nothing was done.
+   * Adds a plan as a branch of its own. It takes the place of one in which nothing was done. If the reader has made
+   * that plan in a branch, as after the browser's Back button, that branch is chosen instead.
    * @param {Plan} plan
    */
   open(plan) {
-    if (this.now && !this.now.plan.acts.length && !this.now.before.length) this.all.splice(this.current, 1);
-    this.add(plan);
+    const twin = this.twinOf(plan);
+    const isReplaced = (/** @type {Branch} */ it) => isUntouched(it) && (it === this.now || isSamePlan(it.plan, plan));
+    this.all = this.all.filter((branch) => !isReplaced(branch));
+    if (!twin) return this.add(plan);
+    this.current = this.all.indexOf(twin);
+    this.beside = null;
+  }
+
+  /** The branch in which the reader has made this plan. @param {Plan} plan */
+  twinOf(plan) {
+    return isChanged(plan) ? [this.now, ...this.all].find((branch) => branch && isSamePlan(branch.plan, plan)) : undefined;
+  }
+
+  /**
+   * Puts back the branches that the page had before it was reloaded, around those that its address has opened.
+   * @param {Pick<Branch, "plan" | "ms" | "diagnosis">[]} kept
+   */
+  restore(kept) {
+    const { now } = this;
+    const opened = [...this.all];
+    const restored = kept.map(({ plan, ms, diagnosis }) => {
+      const index = opened.findIndex((branch) => isSamePlan(branch.plan, plan));
+      const branch = index < 0 ? { plan, before: stepsTo(plan), ms } : opened.splice(index, 1)[0];
+      return Object.assign(branch, { diagnosis });
+    });
+    this.all = [...restored, ...opened];
+    this.current = this.all.indexOf(now);
+  }
+
+  /** Removes the current branch, which could not be run, and returns to the one that it was copied from. @param {Branch} origin */
+  abandon(origin) {
+    this.all.splice(this.current, 1);
+    this.current = this.all.indexOf(origin);
   }
 
   /**
@@ -72,7 +104,10 @@ export class Branches {
    * @param {boolean} isLeft
    */
   openBeside(plan, isLeft) {
-    this.beside = { plan, before: stepsTo(plan), ms: this.now.ms };
+    const { now } = this;
+    const twin = this.all.find((branch) => branch !== now && isSamePlan(branch.plan, plan));
+    this.beside = twin ?? { plan, before: stepsTo(plan), ms: now.ms };
+    if (twin) return;
     this.all.splice(this.current + (isLeft ? 0 : 1), 0, this.beside);
     if (isLeft) this.current += 1;
   }
@@ -120,6 +155,11 @@ export class Branches {
     if (last) Object.assign(branch, last);
     return Boolean(last);
   }
+}
+
+/** @param {Branch} branch */
+function isUntouched({ plan, before }) {
+  return !isChanged(plan) && !before.length;
 }
 
 /**

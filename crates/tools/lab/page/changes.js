@@ -76,7 +76,7 @@ export class Changes {
     const { plan, run, history } = this.screen.stage;
     const remark = entry.partition && !plan.scenario.exercise ? whyNothingIsLost(run, history, at) : "";
     notify(`${clock(at)}: ${wordsOf(entry)}${remark && `\n${remark}`}`);
-    if (entry.cli) this.screen.views.showTerminal();
+    if (entry.cli) this.screen.views.showTerminal(entry.as, at);
     if (idleActs(plan, run).includes(plan.acts.length - 1)) notify(`This has no effect: ${wordsOf(entry)}. ${whyIdle(entry)}`);
     return true;
   }
@@ -85,9 +85,10 @@ export class Changes {
    * Drops or delays a message, and stays at the moment, where the next one may be waiting.
    * @param {Entry} entry
    */
-  hit(entry) {
+  async hit(entry) {
     notify(wordsOf(entry));
-    return this.change((plan) => plan.acts.push(entry), () => this.screen.show(false));
+    await this.change((plan) => plan.acts.push(entry), () => this.screen.show(false));
+    this.screen.views.focusMessages(this.screen.stage);
   }
 
   /**
@@ -101,12 +102,21 @@ export class Changes {
   }
 
   /**
-   * Starts again with another number of nodes. The reader's acts named nodes of the old cluster, so they go.
+   * Starts again with another number of nodes. The reader's acts name nodes of the old cluster, so they stay behind in its branch.
    * @param {import("./types.js").ClusterSize} size
    * @param {Refuse} refuse
    */
-  resize(size, refuse) {
-    return this.changeAll((plan) => Object.assign(plan, { size, acts: [] }), refuse);
+  async resize(size, refuse) {
+    const origin = this.branches.now;
+    const hasActs = origin.plan.acts.length > 0;
+    if (hasActs) this.branches.fork();
+    const isMade = await this.changeAll((plan) => Object.assign(plan, { size, acts: [] }), refuse);
+    if (hasActs && isMade) notify("The new cluster starts without your faults. The previous branch keeps them.");
+    if (hasActs && !isMade) {
+      this.branches.abandon(origin);
+      this.draw();
+    }
+    return isMade;
   }
 
   /**
@@ -149,7 +159,7 @@ export class Changes {
     plan.acts.forEach((entry, index) => {
       const item = add(acts, "li", { class: idle.includes(index) && "idle" });
       const at = timeOfAct(plan, this.screen.stage.run, index);
-      addButton(item, `${(at / 1000).toFixed(1)} s ${wordsOf(entry)}${idle.includes(index) ? ": no effect" : ""}`, () => this.screen.time.seek(at), { title: "Go to this moment" });
+      addButton(item, `${(at / 1000).toFixed(1)} s ${wordsOf(entry)}${idle.includes(index) ? ": no effect" : ""}`, () => this.screen.time.seek(at), { title: `${wordsOf(entry)}: go to this moment` });
       const takeBack = () => void this.change((plan) => plan.acts.splice(index, 1));
       addButton(item, "×", takeBack, { "aria-label": `Undo: ${wordsOf(entry)}` });
     });
@@ -158,7 +168,7 @@ export class Changes {
     /** @type {HTMLInputElement} */ (byId("timeout")).value = String(timeoutOf(plan));
     byId("timeout-now").textContent = lasting(timeoutOf(plan));
     byId("timeout").hidden = byId("timeout-label").hidden = !allowsSetting(plan, "cluster-node-timeout");
-    byId("server").hidden = !allows(plan);
+    byId("server").hidden = byId("dice").hidden = !allows(plan);
     byId("operate").hidden = !allows(plan, "partition");
     byId("seed").textContent = `seed ${plan.seed}`;
     /** @type {HTMLSelectElement} */ (byId("server")).value = versionOf(plan);

@@ -17,14 +17,20 @@ export function listen(parts) {
   const { time } = screen;
   // A lesson hides the controls of time, so their keys lead through the lesson instead.
   const isGuided = () => screen.branches.lesson?.hasControls === false;
-  const forth = () => (lecture.isOn || isGuided() ? lecture.next() : time.step(1));
+  // A key that is held down would rush through questions and their answers.
+  const goOn = (/** @type {KeyboardEvent} */ event) => void (event.repeat || lecture.pressOn());
+  const forth = (/** @type {KeyboardEvent} */ event) => (lecture.isOn || isGuided() ? goOn(event) : time.step(1));
   const back = () => (lecture.isOn || isGuided() ? lecture.back() : time.step(-1));
-  const space = () => (isGuided() ? forth() : time.toggle());
+  const up = () => void (screen.branches.lesson?.scrollBack() || back());
+  const space = (/** @type {KeyboardEvent} */ event) => (isGuided() ? goOn(event) : time.toggle());
+  const dot = (/** @type {KeyboardEvent} */ event) => void ((lecture.isOn || screen.branches.lesson) && goOn(event));
   listenToButtons(screen);
   const hasKeys = /** @type {HTMLInputElement} */ (byId("keys"));
-  listenForKeys({ ...keysOf(parts), " ": space, ArrowRight: forth, ArrowLeft: back }, () => hasKeys.checked);
+  listenForKeys({ ...keysOf(parts), " ": space, ".": dot, ArrowRight: forth, ArrowLeft: back }, () => hasKeys.checked);
+  // In a lesson, these would leave it for another branch, or run ahead to the answer of its question.
+  listenForKeys(keysOfLab(parts), () => hasKeys.checked && !isGuided());
   // The keys of a presenter's remote. On any other page they scroll, so they have a meaning only in a lecture.
-  listenForKeys({ PageDown: forth, PageUp: back, ArrowDown: forth, ArrowUp: back }, () => lecture.isOn);
+  listenForKeys({ PageDown: forth, PageUp: up, ArrowDown: forth, ArrowUp: up }, () => lecture.isOn);
 }
 
 /** @param {import("./screen.js").Screen} screen */
@@ -43,15 +49,20 @@ function listenToButtons(screen) {
 /** @param {Parts} parts */
 function keysOf({ screen, changes, questions, lecture }) {
   return {
-    m: () => void screen.stepMessage(1),
-    M: () => void screen.stepMessage(-1),
     w: () => questions.askNow(),
     u: () => changes.undo(),
-    b: () => changes.fork(),
-    c: () => changes.compare(),
     "+": () => screen.zoom(0.5),
     "-": () => screen.zoom(2),
-    ".": () => (lecture.isOn ? lecture.next() : screen.branches.lesson?.next()),
     Escape: () => (byId("why-panel").hidden ? lecture.turn(false) : questions.close()),
+  };
+}
+
+/** @param {Parts} parts */
+function keysOfLab({ screen, changes }) {
+  return {
+    m: () => void screen.stepMessage(1),
+    M: () => void screen.stepMessage(-1),
+    b: () => changes.fork(),
+    c: () => changes.compare(),
   };
 }

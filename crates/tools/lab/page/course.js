@@ -41,8 +41,8 @@ export class Course {
     this.lessons = lessons.map((lesson) => lesson.name);
     const numbered = lessons.map(({ name, title }, index) => ({ name, title: `${index + 1}. ${title}` }));
     this.path = [...numbered, ...exercises.map(({ name }, index) => ({ name, title: `exercise ${index + 1}` }))];
-    this.drawList(byId("course"), lessons);
-    this.drawList(byId("exercises"), exercises);
+    this.drawList(byId("course"), "Lesson", lessons);
+    this.drawList(byId("exercises"), "Exercise", exercises);
     byId("lessons").hidden = !lessons.length;
     const file = /** @type {HTMLInputElement} */ (byId("file"));
     byId("open-file").addEventListener("click", () => file.click());
@@ -56,11 +56,12 @@ export class Course {
   /**
    * A button for each lesson or exercise, with a mark if it is finished.
    * @param {HTMLElement} parent
+   * @param {string} noun both lists count from 1, so a number alone would not name an entry
    * @param {{ name: string, title: string }[]} entries
    */
-  drawList(parent, entries) {
+  drawList(parent, noun, entries) {
     entries.forEach(({ name, title }, index) => {
-      const button = addButton(parent, `${index + 1}  ${title} `, () => void this.open({ name }));
+      const button = addButton(parent, `${noun} ${index + 1}: ${title} `, () => void this.open({ name }));
       const mark = add(button, "b", { class: "good", role: "img", "aria-label": "finished" }, "✓");
       byId("lessons-menu").addEventListener("beforetoggle", () => (mark.hidden = !isFinished(name)));
     });

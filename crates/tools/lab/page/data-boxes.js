@@ -1,6 +1,6 @@
 // Boxes beside the nodes that show their data: piles of writes, and the keys of one slot.
 
-import { add } from "lab/dom.js";
+import { add, counted } from "lab/dom.js";
 import { LINE, drawBox, drawLeader, drawLines, widthOf } from "lab/room.js";
 
 /** @typedef {import("./room.js").Room} Room */
@@ -19,7 +19,7 @@ export function drawPile(parent, room, { place, isGone, count, share, lines }) {
   const rows = Math.min(BRICK.rows, Math.ceil(count / share / BRICK.perRow));
   const width = Math.max(BRICK.perRow * BRICK.width, ...lines.map(widthOf)) + 2 * PADDING;
   const box = room.takeAnywhere(room.node(place), width, lines.length * LINE + rows * BRICK.height + 2 * PADDING);
-  if (!box) return false;
+  if (!box) return drawCount(parent, room, place, isGone, count);
   drawLeader(parent, room.node(place), box);
   drawBox(parent, box, isGone ? "lost" : "piled");
   const [left, floor] = [box.x - (BRICK.perRow * BRICK.width) / 2, box.y - box.height / 2 + PADDING + rows * BRICK.height];
@@ -29,6 +29,25 @@ export function drawPile(parent, room, { place, isGone, count, share, lines }) {
   });
   add(parent, "path", { class: isGone ? "bricks lost" : "bricks", d: bricks.join("") });
   drawLines(parent, { x: box.x, y: floor + (lines.length * LINE) / 2 }, lines, isGone ? "bad" : "warn");
+  return true;
+}
+
+/**
+ * A pile without its bricks, for a small ring.
+ * @param {Element} parent
+ * @param {Room} room
+ * @param {number} place
+ * @param {boolean} isGone
+ * @param {number} count
+ * @returns {boolean} whether it had room
+ */
+function drawCount(parent, room, place, isGone, count) {
+  const lines = [counted(count, "write"), isGone ? "lost. Why?" : "only here"];
+  const box = room.takeAnywhere(room.node(place), Math.max(...lines.map(widthOf)) + 2 * PADDING, lines.length * LINE + PADDING);
+  if (!box) return false;
+  drawLeader(parent, room.node(place), box);
+  drawBox(parent, box, isGone ? "lost" : "piled");
+  drawLines(parent, box, lines, isGone ? "bad" : "warn");
   return true;
 }
 

@@ -1,4 +1,5 @@
-// The judgement in an exercise: the grade on all its seeds, and the goals of the seed on the screen.
+// The judgement in an exercise: the grade on all its seeds, and the goals of one of them. The lessons never speak of seeds,
+// so the page numbers the runs instead.
 
 import { add, addButton } from "lab/dom.js";
 import { ask } from "lab/engine.js";
@@ -68,11 +69,10 @@ export class ExerciseGrade {
       }
       this.grade = grade;
       words.className = grade.solved ? "good" : "bad";
-      words.textContent = grade.refused ? `✗ Refused: ${grade.refused}.` : grade.solved ? "✓ Solved. Seeds:" : "✗ Not solved. Seeds:";
-      for (const { seed, goals } of grade.seeds) {
-        const isMet = goals.every((goal) => goal.met);
-        const attributes = { "data-seed": seed, "aria-label": `Seed ${seed}: ${isMet ? "all goals met" : "a goal missed"}` };
-        addButton(this.line, `${seed}${isMet ? "✓" : "✗"}`, () => this.showSeed(seed), attributes);
+      words.textContent = gradeInWords(grade);
+      for (const [index, run] of grade.seeds.entries()) {
+        const attributes = { "data-seed": run.seed, "aria-label": `Run ${index + 1}: ${isMet(run) ? "all goals met" : "a goal missed"}` };
+        addButton(this.line, `${index + 1}${isMet(run) ? "✓" : "✗"}`, () => this.showSeed(run.seed), attributes);
       }
       if (grade.solved) markFinished(plan.from);
       if (grade.solved && this.sequel) addButton(this.line, `Next: ${this.sequel.title}`, this.sequel.open, { class: "onward" });
@@ -87,6 +87,27 @@ export class ExerciseGrade {
     const { plan, run } = this.stage;
     for (const button of this.line.querySelectorAll("[data-seed]")) button.setAttribute("aria-pressed", String(button.getAttribute("data-seed") === plan.seed));
     this.goals.replaceChildren();
-    drawGoals(this.goals, this.grade?.seeds.find(({ seed }) => seed === plan.seed)?.goals ?? run.goals);
+    const runs = this.grade?.seeds ?? [];
+    const shown = runs.find(({ seed }) => seed === plan.seed) ?? run;
+    const failed = runs.find((it) => !isMet(it));
+    if (!failed || !isMet(shown)) return drawGoals(this.goals, shown.goals);
+    // The picture stays with its run, because the learner may be about to drop a second message there.
+    const number = runs.indexOf(failed) + 1;
+    const head = add(this.goals, "p", {}, `The run in the picture meets every goal, but run ${number} does not: `);
+    addButton(head, `Show run ${number}`, () => this.showSeed(failed.seed));
+    drawGoals(this.goals, failed.goals);
   }
+}
+
+/** @param {{ goals: import("./types.js").Goal[] }} run */
+function isMet({ goals }) {
+  return goals.every((goal) => goal.met);
+}
+
+/** @param {Grade} grade */
+function gradeInWords({ refused, solved, seeds }) {
+  if (refused) return `✗ Refused: ${refused}.`;
+  if (seeds.length === 1) return solved ? "✓ Solved:" : "✗ Not solved:";
+  const runs = `${seeds.length} runs with different random delays:`;
+  return solved ? `✓ Solved in all ${runs}` : `✗ Not solved in ${seeds.filter((run) => !isMet(run)).length} of ${runs}`;
 }

@@ -2,6 +2,7 @@
 // wins, and then shows it. In a lesson the questions of the lesson are asked instead.
 
 import { add, addButton, byId } from "lab/dom.js";
+import { secondPress } from "lab/keys.js";
 import { timeOf } from "lab/play.js";
 import { drawQuestion, SHOWN } from "lab/question.js";
 
@@ -15,6 +16,7 @@ const LOOK = 50;
  * A question that an election answers.
  * @typedef {object} Prediction
  * @property {number} ms when it is asked
+ * @property {number} requested when the vote requests are on their way, and no master has answered yet
  * @property {number} answered when the answer is known
  * @property {string} why
  * @property {import("./question.js").Quiz} quiz
@@ -29,7 +31,10 @@ export function predictionsOf(run) {
     const first = Math.min(...candidates.map((it) => it.asked ?? it.due));
     const answers = candidates.map(({ place }) => ({ says: run.nodes[place], right: place === winner, reply: place === winner ? why : "" }));
     answers.push({ says: "None of them", right: winner === null, reply: winner === null ? why : "" });
-    return { ms: Math.max(from, Math.min(from + LOOK, first - 1)), answered: to, why, quiz: { asks: `Who will replace ${master ?? "the master"}?`, answers } };
+    const firstVote = Math.min(to, ...candidates.flatMap((it) => it.granted.map(([at]) => at)));
+    const ms = Math.max(from, Math.min(from + LOOK, first - 1));
+    const requested = Math.max(ms, ...candidates.flatMap(({ asked }) => (asked !== null && asked < firstVote ? [asked] : [])));
+    return { ms, requested, answered: to, why, quiz: { asks: `Who will replace ${master ?? "the master"}?`, answers } };
   });
 }
 
@@ -57,11 +62,13 @@ export class Lecture {
     this.screen.draw();
   }
 
-  /** Where time stops next: at a question, or at its answer. */
+  /** Where time stops next: at a question, or at its answer. An exercise also stops in between, where a class can interfere. */
   get stop() {
     if (!this.isOn || this.screen.branches.lesson) return Infinity;
     const { ms } = this.screen.time;
-    return Math.min(...this.predictions.flatMap((it) => [it.ms, it.answered]).filter((stop) => stop > ms + 1e-3), Infinity);
+    const isExercise = Boolean(this.screen.stage?.plan.scenario.exercise);
+    const stops = this.predictions.flatMap((it) => (isExercise ? [it.ms, it.requested, it.answered] : [it.ms, it.answered]));
+    return Math.min(...stops.filter((stop) => stop > ms + 1e-3), Infinity);
   }
 
   /** The prediction of this moment: it waits for its answer, or has just got it. */
@@ -70,10 +77,18 @@ export class Lecture {
     return this.predictions.findLast((it) => it.ms <= ms + 1e-3 && ms <= it.answered + 3000);
   }
 
+  /** The key that goes on. It shows an answer only at its second press, unless the class has voted. */
+  pressOn() {
+    const { time, branches, contrast } = this.screen;
+    if (branches.lesson) return branches.lesson.pressOn();
+    const { stop, now } = this;
+    const revealsAnswer = now && !contrast && stop === now.answered && !this.chosen.has(now) && !time.isApproaching;
+    if (!revealsAnswer || secondPress.allows("show the answer")) this.next();
+  }
+
   /** To the next event, the next question or its answer. A second time, at once. */
   next() {
-    const { time, branches } = this.screen;
-    if (branches.lesson) return branches.lesson.next();
+    const { time } = this.screen;
     if (time.isApproaching) return time.arrive();
     const { stop, now } = this;
     const line = time.player.lines[time.player.line + 1];
@@ -101,7 +116,9 @@ export class Lecture {
     document.body.classList.toggle("predicts", Boolean(now));
     const isOpen = Boolean(now && time.ms < now.answered - 1e-3);
     const chosen = now ? (this.chosen.get(now) ?? null) : null;
-    const key = now ? `${this.predictions.indexOf(now)} ${isOpen} ${chosen}` : "";
+    const isAnswerNext = isOpen && this.stop === now?.answered;
+    const key = now ? `${stage.run.fingerprint} ${this.predictions.indexOf(now)} ${isOpen} ${isAnswerNext} ${chosen}` : "";
+    if (key !== this.drawn) secondPress.forget();
     if (key === this.drawn || !now) return void (this.drawn = key);
     this.drawn = key;
     panel.replaceChildren();
@@ -110,6 +127,6 @@ export class Lecture {
       this.draw();
     });
     if (!isOpen && chosen !== null) add(panel, "p", {}, now.quiz.answers[chosen].right ? "You were right." : `You said: ${now.quiz.answers[chosen].says}.`);
-    addButton(add(panel, "div", { class: "way" }), isOpen ? "Show the answer" : "Continue", () => this.next(), { class: "strong", title: "(.)" });
+    addButton(add(panel, "div", { class: "way" }), isAnswerNext ? "Show the answer" : "Continue", () => this.next(), { class: "strong", title: "(.)" });
   }
 }

@@ -5,6 +5,8 @@
 
 import { add, addButton, byId, clock } from "lab/dom.js";
 import { explanationsFor } from "lab/glossary.js";
+import { secondPress } from "lab/keys.js";
+import { hiddenHeight, scrollBack, scrollOn } from "lab/lesson-scrolling.js";
 import { addLines, drawCommands, drawGossip } from "lab/lesson-exhibits.js";
 import { isChanged } from "lab/plan.js";
 import { answersIn, keepAnswers, markFinished } from "lab/progress.js";
@@ -33,8 +35,8 @@ const STARTED = 10;
 const SAME_MOMENT = 0.002;
 /** How to read the stage. */
 const PICTURE = "In the picture, a filled circle is a master. An empty circle is a replica, with a line to its master.";
-/** Tells the style sheet whether the end of the step is out of sight. */
-const endWatch = new IntersectionObserver((changes) => byId("lesson-panel").classList.toggle("continues", !changes.at(-1)?.isIntersecting));
+/** A click this soon after an animation has ended was meant to skip it, in real ms. */
+const REACTION = 700;
 
 export class Lesson {
   /**
@@ -62,6 +64,11 @@ export class Lesson {
     this.hasMore = false;
     /** Whether the reader has moved the picture away from the moment that the text describes. */
     this.isAway = false;
+    /** The real time at which an animation has reached this step by itself. */
+    this.arrivedAt = -Infinity;
+    /** The button that goes on. @type {HTMLElement | null} */
+    this.onward = null;
+    this.endWatch = new IntersectionObserver(() => this.drawOnward());
   }
 
   /**
@@ -97,7 +104,7 @@ export class Lesson {
     const { says, question, event } = this.steps[this.step];
     const text = [says[0], ...(question?.answers ?? []).map((answer) => answer.says)].join();
     const isWanted = (/** @type {RegExp} */ words) => this.hasControls || words.test(text);
-    const isAtStop = !this.isAhead && !this.isAway && !this.hasControls;
+    const isAtStop = this.isAtStop && !this.hasControls;
     return {
       epochs: /config epoch/i.test(text),
       currentEpochs: /(?<!config )epoch/i.test(says.join()),
@@ -137,6 +144,16 @@ export class Lesson {
     return Boolean(question) && answer !== SHOWN && !question?.answers[answer ?? -1]?.right;
   }
 
+  /** Whether the picture and the text show this step. */
+  get isAtStop() {
+    return !this.isAhead && !this.isAway;
+  }
+
+  /** Whether nothing is left to show. */
+  get isOver() {
+    return this.isAtStop && !this.isUnsolved && this.step + 1 === this.steps.length;
+  }
+
   /** Shows the introduction, or the first step of a lesson that has none. */
   begin() {
     if (!this.introduction.length) return this.show(0, true);
@@ -162,23 +179,51 @@ export class Lesson {
     this.draw();
     // In a narrow window the page scrolls, instead of the panel.
     scrollTo(0, 0);
-    if (t !== null) this.actions.goTo(t, plays);
+    if (t !== null) this.goTo(t, plays);
     this.focus();
+  }
+
+  /** @param {number} ms @param {boolean} plays */
+  goTo(ms, plays) {
+    this.actions.goTo(ms, plays);
+    // An arrival within this call surprises nobody.
+    this.arrivedAt = -Infinity;
   }
 
   /** The run has come to the stop of this step. */
   arrive() {
     const hadFocus = this.panel.contains(document.activeElement);
     this.isAhead = false;
+    this.arrivedAt = performance.now();
     this.draw();
     if (hadFocus) this.focus();
+  }
+
+  /** The key that goes on. It first scrolls to the end of the step, and needs a second press to show an answer or to leave. */
+  pressOn() {
+    if ((this.isAtStop || this.isAtIntroduction) && scrollOn(this.panel)) return;
+    if (this.isAtStop && this.isUnsolved && !secondPress.allows("show the answer")) return;
+    if (this.isOver && !secondPress.allows("leave this lesson")) return;
+    this.next();
+  }
+
+  /** @returns {boolean} whether the text had been scrolled */
+  scrollBack() {
+    return scrollBack(this.panel);
+  }
+
+  /** The button that goes on. It shows no answer to a question that is out of sight. */
+  clickOn() {
+    if (performance.now() - this.arrivedAt < REACTION) return;
+    if (this.isAtStop && this.isUnsolved && scrollOn(this.panel, Infinity)) return;
+    this.next();
   }
 
   /** The stop of this step, then the answer to its question, then the next step, and at last the next lesson. */
   next() {
     const { t } = this.steps[this.step];
     if (this.isAtIntroduction) this.show(0, true);
-    else if ((this.isAhead || this.isAway) && t !== null) this.actions.goTo(t, false);
+    else if ((this.isAhead || this.isAway) && t !== null) this.goTo(t, false);
     else if (this.isUnsolved) {
       this.note(SHOWN);
       this.focus(".right");
@@ -212,8 +257,10 @@ export class Lesson {
     this.answers[this.step] = answer;
     keepAnswers(this.plan, this.answers);
     const { scrollTop } = this.panel;
+    const { scrollY } = window;
     this.draw();
     this.panel.scrollTop = scrollTop;
+    scrollTo(0, scrollY);
   }
 
   /** @param {string} [selector] */
@@ -227,6 +274,7 @@ export class Lesson {
   draw() {
     const { panel, step } = this;
     const { message, programs, question } = this.steps[step];
+    secondPress.forget();
     panel.replaceChildren();
     panel.scrollTop = 0;
     this.drawHead();
@@ -256,19 +304,33 @@ export class Lesson {
   /** The button that leads on, and at the end of a lesson of the course also one that stays in the lab. */
   drawWay() {
     const { sequel, end } = this.actions;
-    const isOver = !this.isAhead && !this.isUnsolved && this.step + 1 === this.steps.length;
-    let onward = "Continue";
-    if (this.isAtIntroduction) onward = "Start";
-    else if (this.isAhead) onward = "Skip ahead";
-    else if (this.isAway) onward = "Return to this step";
-    else if (this.isUnsolved) onward = "Show the answer";
-    else if (isOver) onward = sequel ? `Next: ${sequel.title}` : "End";
+    const { isOver } = this;
     const way = add(this.panel, "div", { class: "way" });
-    addButton(way, onward, () => this.next(), { class: "strong", title: `${onward} (key: →)` });
+    this.onward = addButton(way, this.onwardWords(false), () => this.clickOn(), { class: "strong", title: "Key: →" });
     if (isOver && sequel) addButton(way, "End", end);
     if (isOver) markFinished(this.plan.from);
-    endWatch.disconnect();
-    endWatch.observe(add(this.panel, "div", { class: "end" }));
+    this.endWatch.disconnect();
+    this.endWatch.observe(add(this.panel, "div", { class: "end" }));
+  }
+
+  /** Says whether the step continues out of sight, which changes as the reader scrolls. */
+  drawOnward() {
+    // The panel may show another lesson by now.
+    if (!this.onward?.isConnected) return;
+    const continues = hiddenHeight(this.panel) > 0;
+    this.panel.classList.toggle("continues", continues);
+    this.onward.textContent = this.onwardWords(continues);
+  }
+
+  /** @param {boolean} continues whether the end of the step is out of sight */
+  onwardWords(continues) {
+    const { sequel } = this.actions;
+    if (this.isAtIntroduction) return "Start";
+    if (this.isAhead) return "Skip ahead";
+    if (this.isAway) return "Return to this step";
+    if (this.isUnsolved) return continues ? "Go to the question" : "Show the answer";
+    if (this.isOver) return sequel ? `Next: ${sequel.title}` : "End";
+    return "Continue";
   }
 
   drawHead() {

@@ -12,7 +12,9 @@ import { ask } from "lab/engine.js";
 import { ExercisePanel } from "lab/exercise-panel.js";
 import { useGlossary } from "lab/glossary.js";
 import { gravestHarm } from "lab/harms.js";
+import { KeptBranches } from "lab/kept-branches.js";
 import { listenForKeySearch } from "lab/key-search.js";
+import { secondPress } from "lab/keys.js";
 import { Lecture } from "lab/lecture.js";
 import { openMessage } from "lab/message-card.js";
 import { drawLegend } from "lab/messages.js";
@@ -31,6 +33,7 @@ import { drawCommand, offerToShare } from "lab/share.js";
 /** @type {ApplicationPanel | undefined} */
 let applicationPanel;
 const branches = new Branches();
+const keptBranches = new KeptBranches(branches);
 const screen = new Screen(
   branches,
   {
@@ -48,15 +51,16 @@ const screen = new Screen(
       enter(stage);
       openMessage(stage, packet, (entry) => void changes.hit(entry)).catch(report);
     },
-    pile: (stage, pile) => {
+    losses: (stage, groups) => {
       enter(stage);
-      void questions.askLosses(stage, pile, (change) => void changes.tryOut(change));
+      void questions.ask(stage, { losses: true }, groups);
     },
     belief: (stage, viewer, subject) => void questions.askBelief(stage, viewer, subject),
     role: (stage, place) => void questions.ask(stage, { role: stage.run.nodes[place] }),
   },
   {
     shown: () => {
+      secondPress.forget();
       questions.close();
       changes.draw();
       course.draw();
@@ -65,6 +69,7 @@ const screen = new Screen(
       drawDiagnosis(screen);
       drawCommand(branches.now.plan);
       address.rememberNow();
+      keptBranches.save();
     },
     moved: () => {
       lecture.draw();
@@ -77,7 +82,10 @@ const screen = new Screen(
   },
 );
 const changes = new Changes(screen);
-const questions = new Questions(screen);
+const questions = new Questions(screen, (stage, change) => {
+  enter(stage);
+  void changes.tryOut(change);
+});
 const course = new Course(screen, () => address.rememberNow());
 const exercisePanel = new ExercisePanel(changes, course);
 const lecture = new Lecture(screen);
@@ -110,6 +118,17 @@ async function start() {
   offerOperations(changes);
   listenForKeySearch(screen);
   changes.offer(begun.servers);
+  await openFirst(begun);
+  if (embed) return;
+  keptBranches.restore();
+  if (screen.stage) changes.drawTabs();
+}
+
+/**
+ * Opens the run in the address, or else the scenario with which the lab was started.
+ * @param {Start} begun
+ */
+async function openFirst(begun) {
   const isLinked = await address.open().catch((error) => {
     report(error);
     return false;

@@ -15,6 +15,7 @@ const SHAPES = {
   fail: "M0 -8l8 14h-16z",
   "auth-req": "M0 -8l8 8l-8 8l-8 -8z",
   "auth-ack": "M-8 0l3 -3l3 3l7 -7l3 3l-10 10z",
+  "auth-nack": "M-8 -3h16v6h-16z",
   update: "M-6 -6h12v12h-12z",
   lost: "M-5 -5l10 10m0 -10l-10 10",
   other: "M-4 -4h8v8h-8z",
@@ -33,7 +34,7 @@ const LANE = 5;
 const MARKED = 1000;
 
 /** Names that say more than those of the protocol. @type {Record<string, string>} */
-const NAMES = { "auth-req": "a vote request", "auth-ack": "a vote" };
+const NAMES = { "auth-req": "a vote request", "auth-ack": "a vote", "auth-nack": "a refusal" };
 
 /** @param {string} kind of a message */
 export function messageName(kind) {
@@ -58,6 +59,17 @@ export function endOf([sent, read, , , , due]) {
 /** @param {import("./types.js").Run} run @param {number} ms */
 export function droppedAt({ hits }, ms) {
   return hits.filter(({ t, isDropped }) => isDropped && t <= ms + 1e-6 && ms < t + MARKED);
+}
+
+/**
+ * Where the cross of a dropped message is: halfway between its nodes.
+ * @param {import("./types.js").MessageHit} hit
+ * @param {import("./layout.js").Layout} layout
+ * @returns {Point | undefined}
+ */
+export function crossOf({ from, to }, { points }) {
+  const [start, end] = [points[from], points[to]];
+  return start && end && towards(start, end, distance(start, end) / 2);
 }
 
 /**
@@ -88,10 +100,12 @@ export function positionOf([sent, read, from, to, , due], { points, radius }, ms
 export function drawMessages(layers, layout, { packets, dropped, ms, shown, epochOf }, open, isVoter) {
   layers.trails.replaceChildren();
   layers.packets.replaceChildren();
-  for (const { from, to } of dropped) {
+  for (const hit of dropped) {
+    const cross = crossOf(hit, layout);
+    if (!cross) continue;
+    const { from, to } = hit;
     const [start, end] = [layout.points[from], layout.points[to]];
-    if (!start || !end) continue;
-    const { x, y } = towards(start, end, distance(start, end) / 2);
+    const { x, y } = cross;
     add(layers.trails, "line", { class: "trail onward fail", x1: start.x, y1: start.y, x2: end.x, y2: end.y });
     add(layers.packets, "path", { class: "dropped", "data-way": `${from} ${to}`, d: SHAPES.lost, transform: `translate(${x} ${y}) scale(1.5)` });
   }
@@ -124,7 +138,7 @@ export function drawMessages(layers, layout, { packets, dropped, ms, shown, epoc
  */
 export function drawLegend(parent) {
   /** @type {[string, string][]} */
-  const words = [["ping", "PING"], ["pong", "PONG"], ["meet", "MEET"], ["update", "UPDATE"], ["fail", "FAIL message"], ["auth-req", "vote request"], ["auth-ack", "vote"]];
+  const words = [["ping", "PING"], ["pong", "PONG"], ["meet", "MEET"], ["update", "UPDATE"], ["fail", "FAIL message"], ["auth-req", "vote request"], ["auth-ack", "vote"], ["auth-nack", "refusal"]];
   for (const [kind, word] of words) {
     const item = add(parent, "span", { "data-kind": kind });
     add(add(item, "svg", { viewBox: "-10 -10 20 20" }), "path", { class: `packet ${kind}`, d: SHAPES[kind] });

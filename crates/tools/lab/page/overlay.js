@@ -6,7 +6,7 @@ import { LABELLED, drawAnswers, drawCountedVotes } from "lab/ballots.js";
 import { drawKeys, drawPile, keysInWords, narrow } from "lab/data-boxes.js";
 import { add } from "lab/dom.js";
 import { towards } from "lab/layout.js";
-import { isPing, positionOf } from "lab/messages.js";
+import { crossOf, isPing, positionOf } from "lab/messages.js";
 import { drawHops, hopsAt } from "lab/news.js";
 import { hasName } from "lab/node-figure.js";
 import { labelsOf, wrapped } from "lab/notes.js";
@@ -43,6 +43,7 @@ import { calm } from "lab/transport.js";
  * @typedef {object} Choices
  * @property {(pile: import("./losses.js").Pile) => void} pile
  * @property {(zone: string, isOff: boolean) => void} zone
+ * @property {(lines: string[]) => void} unplaced shows the answers of voters for which the ring has no room
  */
 
 /** The corner with the state of the cluster (ring.js). */
@@ -87,8 +88,9 @@ export class Overlay {
     if (scene.rumour) return this.drawNews(layout, scene.rumour, ms);
     // No label may cover a message that stands still.
     const halted = scene.packets.filter(([, , from, to, kind]) => !scene.shown && !isPing(kind) && layout.points[from] && layout.points[to]).map((it) => ({ ...positionOf(it, layout, ms, 0), epoch: scene.epochOf(it) }));
+    const crosses = scene.dropped.flatMap((hit) => crossOf(hit, layout) ?? []);
     const results = requests.map((request) => resultOf(request, request.hops.length - 1, ms));
-    const key = JSON.stringify([layout.size, sides, hosts, requests, results, halted, ballots, piles.map((pile) => pile.lines), keys, epochs, event, nodes]);
+    const key = JSON.stringify([layout.size, sides, hosts, requests, results, halted, crosses, ballots, piles.map((pile) => pile.lines), keys, epochs, event, nodes]);
     if (key === this.drawn) return;
     this.drawn = key;
     const { below, labels } = this;
@@ -99,7 +101,7 @@ export class Overlay {
     room.taken.push(STATUS);
     this.drawNames(room);
     this.actors = placeActors(room, hosts, sides);
-    room.taken.push(...halted.map((point) => ({ ...point, width: 14, height: 14 })));
+    room.taken.push(...[...halted, ...crosses].map((point) => ({ ...point, width: 14, height: 14 })));
     this.drawMessageEpochs(room, halted);
     const isOff = (/** @type {number[]} */ places) => places.every((place) => nodes.isOff[place]);
     for (const [, places] of this.zones) drawZone(below, layout, places, isOff(places));
@@ -116,7 +118,7 @@ export class Overlay {
     labelSides(labels, room, sides);
     for (const [zone, places] of this.zones) this.drawSwitch(room, zone, places, isOff(places), choices);
     this.drawRequests(room, requests, ms);
-    drawAnswers(labels, room, ballots, this.names);
+    choices.unplaced(drawAnswers(labels, room, ballots, this.names));
     for (const { places, lines, bare, mark } of labelsOf(nodes.notes, this.names, sides)) {
       if (!bare || !room.labelNodes(labels, places, [bare], mark, BESIDE)) room.labelNodes(labels, places, lines, mark);
     }

@@ -90,6 +90,17 @@ export function isChanged(plan) {
 }
 
 /**
+ * Whether two plans make the same run.
+ * @param {Plan} one
+ * @param {Plan} other
+ */
+export function isSamePlan(one, other) {
+  const textOf = (/** @type {Plan} */ { from, scenario, seed, acts, timeout, version, size, settings, wait }) =>
+    JSON.stringify([from || scenario, seed, acts, timeout, version, size, settings, Boolean(wait)]);
+  return textOf(one) === textOf(other);
+}
+
+/**
  * The changes of the reader that hold for the whole run.
  * @param {Plan} plan
  * @returns {string[]}

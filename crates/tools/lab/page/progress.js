@@ -41,7 +41,7 @@ function answersKey({ from, scenario }) {
  * @param {() => T} use
  * @returns {T | undefined}
  */
-function withStorage(use) {
+export function withStorage(use) {
   try {
     return use();
   } catch {

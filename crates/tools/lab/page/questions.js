@@ -1,11 +1,11 @@
 // Why, and why not: asks the engine, and shows its answer.
 
-import { byId } from "lab/dom.js";
+import { byId, clock } from "lab/dom.js";
 import { ask } from "lab/engine.js";
 import { report } from "lab/notice.js";
 import { remediesFor } from "lab/remedies.js";
 import { inputOf } from "lab/runs.js";
-import { drawWhy, subjects } from "lab/story.js";
+import { drawWhy, subjectOf } from "lab/story.js";
 
 /** @typedef {import("./types.js").Question} Question */
 /** @typedef {import("./types.js").Why} Why */
@@ -13,34 +13,30 @@ import { drawWhy, subjects } from "lab/story.js";
 /** @typedef {import("./screen.js").Screen} Screen */
 
 export class Questions {
-  /** @param {Screen} screen */
-  constructor(screen) {
+  /**
+   * @param {Screen} screen
+   * @param {(stage: Stage, change: (plan: import("./types.js").Plan) => void) => void} tryOut repeats a run with a remedy
+   */
+  constructor(screen, tryOut) {
     this.screen = screen;
+    this.tryOut = tryOut;
     byId("why").addEventListener("click", () => this.askNow());
   }
 
   /**
    * @param {Stage} stage
    * @param {Question} question
+   * @param {import("./types.js").LossGroup[]} [groups] the lost writes that a question about losses means
    */
-  async ask(stage, question) {
+  async ask(stage, question, groups = stage.run.lossGroups) {
     this.screen.time.halt();
     try {
       this.show(await ask({ ask: "why", ...inputOf(stage.plan), until: stage.ms, ...question }));
+      if (!question.losses || !groups.length) return;
+      byId("why-panel").querySelector("h2")?.after(remediesFor(stage, groups, (change) => this.tryOut(stage, change)));
     } catch (error) {
       report(error);
     }
-  }
-
-  /**
-   * Why a pile of writes is lost, with the settings to try.
-   * @param {Stage} stage
-   * @param {import("./losses.js").Pile} pile
-   * @param {Parameters<typeof remediesFor>[2]} tryOut
-   */
-  async askLosses(stage, pile, tryOut) {
-    await this.ask(stage, { losses: true });
-    byId("why-panel").querySelector("h2")?.after(remediesFor(stage, pile.groups, tryOut));
   }
 
   /** Why the event of the sentence happened. */
@@ -85,6 +81,7 @@ export class Questions {
  * @returns {Why}
  */
 function whyDone(line) {
-  const remark = "This event was done to the cluster, by you or by the scenario. So the event has no cause inside the cluster.";
-  return { title: `why ${subjects(line.who)} ${line.what}`, happened: true, remarks: [remark], steps: [], refused: [] };
+  const event = `At ${clock(line.t)}, ${subjectOf(line)}${line.what}.`;
+  const remark = "You or the scenario did that to the cluster.";
+  return { title: "this event has no cause inside the cluster", happened: true, remarks: [`${event} ${remark}`], steps: [], refused: [] };
 }

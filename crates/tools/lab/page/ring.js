@@ -163,7 +163,7 @@ export class Ring {
       const figure = { name: this.names[place], state, colour, suspicions, left, gauges, epoch };
       this.notes[place] = drawFigure(node, { at: points[place], radius }, figure);
     });
-    const choices = { pile: this.choices.pile, zone: this.choices.zone };
+    const choices = { pile: this.choices.pile, zone: this.choices.zone, unplaced: this.choices.unplaced };
     this.overlay.draw(this.layout, scene, { notes: this.notes, isOff: states.map((state) => state.process === "off") }, choices);
     this.drawStatus(rumour ? newsStatus(rumour, this.names, ms) : scene.health);
     this.drawPackets(states, scene);

@@ -1,13 +1,14 @@
 // The runs on the screen, all at the same moment: that of the current branch, and the one beside it if two are compared.
 
 import { Contrast, SIDES } from "lab/contrast.js";
-import { byId, clock, counted } from "lab/dom.js";
+import { byId, clock } from "lab/dom.js";
 import { drawElection, electionAt } from "lab/election.js";
 import { messageInWords } from "lab/messages.js";
 import { notify } from "lab/notice.js";
 import { aboutOf } from "lab/plan.js";
 import { Player, timeOf } from "lab/play.js";
 import { isRecorded } from "lab/recorded-page.js";
+import { lossesInWords } from "lab/remedies.js";
 import { runOf } from "lab/runs.js";
 import { drawSentence } from "lab/sentence.js";
 import { Stage, USUAL } from "lab/stage.js";
@@ -124,8 +125,8 @@ export class Screen {
   drawTitles() {
     const [one, other] = this.stages;
     const hasLosses = this.stages.some(({ run }) => run.lost);
-    const title = (/** @type {Stage} */ { plan, run }, /** @type {string} */ side) =>
-      `${side}: ${hasLosses ? `${counted(run.lost, "acknowledged write")} lost · ` : ""}${this.branches.titleOf(plan)}`;
+    const title = (/** @type {Stage} */ stage, /** @type {string} */ side) =>
+      `${side}: ${hasLosses ? `${lossesInWords(stage)} · ` : ""}${this.branches.titleOf(stage.plan)}`;
     byId("ring-title").textContent = other ? title(one, SIDES[0]) : "The cluster";
     byId("other-title").textContent = other ? title(other, SIDES[1]) : "";
   }
@@ -145,7 +146,7 @@ export class Screen {
     byId("about").hidden = !about;
     byId("about-text").textContent = about;
     document.title = `${run.name} – rcsim lab`;
-    this.verdict.draw(run);
+    this.verdict.draw(run, this.stage.plan);
   }
 
   draw() {

@@ -65,8 +65,21 @@ export function whyNothingIsLost(run, history, ms) {
   const side = sidesAt(run, history, ms).find(({ isWalled, places }) => isWalled && places.some(isMaster));
   if (!side || run.lost || !run.clients.length) return "";
   const masters = side.places.filter(isMaster).map((place) => run.nodes[place]);
-  const hasClient = run.clients.some(({ name }) => side.hosts.includes(name));
-  if (!hasClient) return `No write is lost, because no client is on the side of ${subjects(masters)}. To see a loss, cut off a client too.`;
   const isReplaced = run.elections.some(({ master, winner, to }) => to > ms && winner !== null && masters.includes(master ?? ""));
-  return isReplaced ? "" : `No write is lost, because no replica replaces ${subjects(masters)}.`;
+  // Without a new master, a client on that side would change nothing.
+  if (!isReplaced) return `No write is lost, because no replica replaces ${subjects(masters)}.${howToLoseWrites(run, history.at(ms))}`;
+  const hasClient = run.clients.some(({ name }) => side.hosts.includes(name));
+  return hasClient ? "" : `No write is lost, because no client is on the side of ${subjects(masters)}. To see a loss, cut off a client too.`;
+}
+
+/**
+ * The way to a failover behind a partition, if this cluster can have one: a replica, and two other masters to elect it.
+ * @param {Run} run
+ * @param {import("./types.js").NodeState[]} states
+ */
+function howToLoseWrites(run, states) {
+  const running = states.filter((state) => state.process === "runs");
+  const master = running.find((state) => !state.master && typeof state.of === "number")?.of;
+  if (typeof master !== "number" || running.filter((state) => state.slots > 0).length < 3) return "";
+  return ` To see a loss, undo this, and cut off only ${run.nodes[master]} and a client, until a replica has taken over.`;
 }

@@ -11,6 +11,7 @@ import { pilesAt } from "lab/losses.js";
 import { Matrix } from "lab/matrix.js";
 import { droppedAt } from "lab/messages.js";
 import { split } from "lab/operations.js";
+import { offerRemedies } from "lab/remedies.js";
 import { MOST_CLIENTS, RequestChoice, drawRequestLines, isOutdated } from "lab/request-choice.js";
 import { Ring } from "lab/ring.js";
 import { inputOf } from "lab/runs.js";
@@ -28,7 +29,7 @@ import { Traffic } from "lab/traffic.js";
  * @property {(stage: Stage, place: number, element: Element) => void} node
  * @property {(stage: Stage, viewer: number, subject: number) => void} belief
  * @property {(stage: Stage, place: number) => void} role
- * @property {(stage: Stage, pile: import("./losses.js").Pile) => void} pile
+ * @property {(stage: Stage, groups: import("./types.js").LossGroup[]) => void} losses
  * @property {(stage: Stage, entry: import("./types.js").Entry) => void} act
  * @property {(stage: Stage, packet: import("./types.js").Packet) => void} message
  * @property {() => void} loaded the messages of a second have come
@@ -92,7 +93,8 @@ export class Stage {
     const onRing = {
       node: (place, element) => choices.node(this, place, element),
       message: (packet) => choices.message(this, packet),
-      pile: (pile) => choices.pile(this, pile),
+      pile: (pile) => choices.losses(this, pile.groups),
+      unplaced: (lines) => void (side || (byId("unplaced").textContent = lines.join("\n"))),
       split: (hosts, isOneWay) => choices.act(this, split(hosts, isOneWay ? "out" : "both")),
       zone: (zone, isOff) => choices.act(this, { [isOff ? "restart" : "power-off"]: `zone:${zone}` }),
     };
@@ -110,6 +112,7 @@ export class Stage {
       moment: choices.moment,
       role: (place) => choices.role(this, place),
     });
+    offerRemedies(byId(`${side}losses`), run, () => choices.losses(this, run.lossGroups));
   }
 
   /** All nodes at the moment that is shown. */

@@ -10,6 +10,8 @@ export interface Run {
   reason: string;
   /** The same as in the verdict line of a report, where a pass has its reservations. */
   headline: string;
+  /** An outage that has not ended by itself, if that is the first reason why the run is inconclusive. */
+  lastingOutage: { isOfWrites: boolean; endsWithFault: boolean } | null;
   answer: Answer;
   fingerprint: string;
   end: number;
@@ -149,6 +151,8 @@ export interface LossGroup {
   /** The node that serves their slots without them. */
   owner: number;
   count: number;
+  /** How many of them a replica had confirmed in the reply to WAIT. */
+  confirmed: number;
   /** Whether they never reached the owner. */
   isUnreplicated: boolean;
   gone: number | null;

@@ -8,6 +8,7 @@ import { isRecorded } from "lab/recorded-page.js";
 import { withLabTimes } from "lab/story.js";
 
 /** @typedef {import("./types.js").Run} Run */
+/** @typedef {import("./types.js").Plan} Plan */
 
 export class Verdict {
   /** @param {(ms: number) => void} seek */
@@ -25,8 +26,11 @@ export class Verdict {
     new ResizeObserver(() => byId("plots").clientWidth !== this.width && requestAnimationFrame(() => this.drawPlots())).observe(byId("plots"));
   }
 
-  /** @param {Run} run */
-  draw(run) {
+  /**
+   * @param {Run} run
+   * @param {Plan} plan
+   */
+  draw(run, plan) {
     this.run = run;
     const { answer, fingerprint } = run;
     const missed = run.verdict === "passed" && !isRecorded() && run.goals.find((goal) => !goal.met);
@@ -37,11 +41,13 @@ export class Verdict {
     byId("verdict").textContent = `${sign} The whole run: ${[...costsOf(run, reason), verdict === "vacuous" ? `${word}: ${reason}` : reason].join("; ")}`;
     byId("result-words").textContent = `${sign} ${word}: ${missed ? reason : run.headline}`;
     byId("verdict").className = byId("result-words").className = mark;
+    if (!isRecorded()) drawForLearner(run, plan);
     if (run.subject) drawSubject(run.subject);
     this.offerHarm(run);
     byId("fingerprint").textContent = fingerprint;
     byId("outcome-title").textContent = `${run.name}, seed ${run.seed}`;
-    drawRows(answer.rows);
+    // What a built-in scenario leaves open is no question for its reader.
+    drawRows(answer.rows.filter(({ label }) => !plan.from || label !== "assumed"));
     this.drawPlots();
   }
 
@@ -66,14 +72,41 @@ export class Verdict {
 }
 
 /**
+ * Replaces a verdict that speaks of a scenario and its expectations, for a reader who has written neither.
+ * @param {Run} run
+ * @param {Plan} plan
+ */
+function drawForLearner(run, { from, acts, scenario }) {
+  const { lastingOutage: outage } = run;
+  if (scenario.exercise) {
+    const missed = run.goals.find((goal) => !goal.met);
+    if (missed) drawWords(`✗ This run misses a goal: ${missed.text}`, "bad");
+    else drawWords("✓ This run meets every goal", "good");
+  } else if (run.verdict === "vacuous" && outage && (from || acts.length)) {
+    const state = outage.isOfWrites ? "Some slots accept no writes" : "Some slots are down";
+    const lasting = outage.endsWithFault ? "for as long as a fault lasts. Repair it to see the cluster recover" : "at the end, and the cluster has not recovered by itself";
+    drawWords(`– ${state} ${lasting}. The whole run: ${costsOf(run, "").join("; ")}`, "warn");
+  }
+}
+
+/**
+ * Writes the same into the footer and above the plots.
+ * @param {string} text
+ * @param {string} mark
+ */
+function drawWords(text, mark) {
+  for (const element of [byId("verdict"), byId("result-words")]) {
+    element.textContent = text;
+    element.className = mark;
+  }
+}
+
+/**
  * Puts a finding of `rcsim test` in place of the verdict, which knows nothing of outcomes.
  * @param {NonNullable<Run["subject"]>} subject
  */
 function drawSubject({ title, lines, isBug }) {
-  for (const element of [byId("verdict"), byId("result-words")]) {
-    element.textContent = `${isBug ? "✗" : "–"} ${title}`;
-    element.className = isBug ? "bad" : "warn";
-  }
+  drawWords(`${isBug ? "✗" : "–"} ${title}`, isBug ? "bad" : "warn");
   byId("result-details").textContent = lines.join("\n");
   byId("result-details").hidden = false;
 }

@@ -6,6 +6,7 @@ import { drawGoals } from "lab/goals.js";
 import { drawEpochs } from "lab/lesson-exhibits.js";
 import { isPing, messageInWords } from "lab/messages.js";
 import { drawNewsChoice, drawSpread, hopsAt, latestNews } from "lab/news.js";
+import { asTyped } from "lab/operations.js";
 import { isRecorded } from "lab/recorded-page.js";
 import { drawOwners, slotTables } from "lab/slot-bar.js";
 import { subjects } from "lab/story.js";
@@ -13,7 +14,8 @@ import { MOST_NODES } from "lab/traffic.js";
 
 /** @typedef {import("./types.js").Run} Run */
 /** @typedef {import("./types.js").NodeState} NodeState */
-/** @typedef {{ run: Run, states: NodeState[], ms: number, shards: number[], seek: (ms: number) => void, ask: Ask }} Moment */
+/** @typedef {Run["programs"][number]} Program */
+/** @typedef {{ run: Run, states: NodeState[], ms: number, program: Program | undefined, shards: number[], seek: (ms: number) => void, ask: Ask }} Moment */
 /** @typedef {(question: import("./types.js").Question) => void} Ask */
 /** @typedef {import("./stage.js").Stage} Stage */
 /** @typedef {{ id: string, title: string, has: (run: Run) => boolean, draw?: (parent: HTMLElement, moment: Moment) => void }} View */
@@ -66,6 +68,10 @@ export class Views {
     this.run = null;
     /** The states from which the view was drawn. @type {unknown[]} */
     this.drawn = [];
+    /** Whether the list of messages gets the focus, as soon as it is loaded. */
+    this.isListAwaited = false;
+    /** The reader's last command: when it was typed, and its output. @type {{ from: number, program: Program } | null} */
+    this.typed = null;
   }
 
   /** The news that the stage is to follow. */
@@ -77,6 +83,7 @@ export class Views {
   begin({ run, plan }) {
     const { topic, subject } = this.rumour ?? {};
     this.run = run;
+    this.typed = null;
     this.rumour = run.news.find((it) => it.topic === topic && it.subject === subject) ?? run.news[0];
     if (!this.isPinned && [VIEWS[0], GOALS, MESSAGES].includes(this.chosen)) this.chosen = firstView(run, plan);
     if (!this.chosen.has(run)) this.chosen = VIEWS[0];
@@ -104,11 +111,33 @@ export class Views {
     this.actions.changed();
   }
 
-  /** Shows the output of the reader's commands. */
-  showTerminal() {
+  /**
+   * Shows the output of the reader's command at once, although the run may play slowly to its end, or not at all.
+   * @param {string} terminal in which it was typed
+   * @param {number} from when it starts
+   */
+  showTerminal(terminal, from) {
+    const program = this.run?.programs.find(({ t, typed }) => t >= from && typed.startsWith(`${terminal} $`));
+    this.typed = program ? { from, program } : null;
     const view = VIEWS.find((it) => it.draw === drawTerminal);
     if (view && this.run && view.has(this.run)) this.choose(view);
     this.actions.changed();
+  }
+
+  /**
+   * Returns the keyboard to the list of messages, if that is shown. A new run replaces the list, and so takes the focus away.
+   * @param {Stage} stage
+   */
+  focusMessages(stage) {
+    this.isListAwaited = this.chosen === MESSAGES;
+    this.draw(stage);
+  }
+
+  /** The command whose output belongs to a moment. @param {Run} run @param {number} ms */
+  programAt(run, ms) {
+    // A command starts in the millisecond after the one on the screen.
+    const isRunning = this.typed && this.typed.from - 1 <= ms && ms < this.typed.program.t;
+    return isRunning ? this.typed?.program : run.programs.findLast((program) => program.t <= ms);
   }
 
   /**
@@ -145,14 +174,19 @@ export class Views {
     byId("beliefs-panel").classList.toggle("folded", isFolded);
     byId("views").firstElementChild?.setAttribute("aria-pressed", String(chosen === VIEWS[0] && !isFolded));
     if (chosen === VIEWS[0]) return;
+    const program = this.programAt(run, ms);
     const body = (this.body ??= this.drawHead(run));
     if (chosen === NEWS) {
       if (rumour && this.isNew([rumour, hopsAt(rumour, ms).length])) drawSpread(body, rumour, run.nodes, ms, seek);
     } else if (chosen === MESSAGES) {
       if (this.isNew(stage.plays ? [stage] : [ms, stage.traffic.isLoading(ms)])) listMessages(body, stage, open);
-    } else if (this.isNew([...states, run.programs.findLast((program) => program.t <= ms)])) {
+      if (this.isListAwaited && !stage.traffic.isLoading(ms)) {
+        this.isListAwaited = false;
+        (body.querySelector("button") ?? byId("view")).focus();
+      }
+    } else if (this.isNew([...states, program, program && program.t <= ms])) {
       body.replaceChildren();
-      chosen.draw?.(body, { run, states, ms, shards: stage.history.shards, seek, ask });
+      chosen.draw?.(body, { run, states, ms, program, shards: stage.history.shards, seek, ask });
     }
   }
 
@@ -246,10 +280,10 @@ function drawNodes(parent, { run, states }) {
  * @param {HTMLElement} parent
  * @param {Moment} moment
  */
-function drawTerminal(parent, { run, ms }) {
-  const last = run.programs.findLast((program) => program.t <= ms);
-  if (last) add(parent, "pre", {}, `${last.typed}\n${last.printed}`);
-  else add(parent, "p", {}, "Nothing yet.");
+function drawTerminal(parent, { program, ms }) {
+  if (!program) return void add(parent, "p", {}, "Nothing yet.");
+  add(parent, "pre", {}, `${asTyped(program.typed)}\n${program.printed}`);
+  if (program.t > ms) add(parent, "small", {}, `The command ends at ${clock(program.t)}.`);
 }
 
 /**

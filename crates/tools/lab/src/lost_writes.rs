@@ -106,6 +106,7 @@ impl LossGroup<'_> {
             "by": self.fate.by.map(|place| place.0),
             "owner": self.fate.owner.0,
             "count": self.losses.len(),
+            "confirmed": self.losses.iter().filter(|loss| loss.replicas > Some(0)).count(),
             "isUnreplicated": matches!(self.fate.end, End::NotReplicated { .. }),
             "gone": self.gone_ns().map(|at_ns| millis(at_ns as i64)),
             "noticed": self.losses.iter().map(|loss| loss.noticed_ns).min().map(|at_ns| millis(at_ns as i64)),
@@ -116,9 +117,30 @@ impl LossGroup<'_> {
         })
     }
 
-    /// The line of the story for the moment at which the writes are gone.
-    pub(crate) fn line(&self, run: &Summary) -> Option<Value> {
-        let t = millis(self.gone_ns()? as i64);
+    /// The lines of the story up to a time. Each leads to the cause of the loss and to its remedies.
+    pub(crate) fn lines(&self, run: &Summary, end_ns: u64) -> Vec<Value> {
+        [self.takeover_line(run, end_ns), self.gone_line(run, end_ns)].into_iter().flatten().collect()
+    }
+
+    /// The line for the moment at which the new owner first serves without the writes. The old master may keep them for
+    /// much longer, or to the end, but no client can read them any more.
+    fn takeover_line(&self, run: &Summary, end_ns: u64) -> Option<Value> {
+        let noticed_ns = self.losses.iter().map(|loss| loss.noticed_ns).min()?;
+        let is_unreplicated = matches!(self.fate.end, End::NotReplicated { .. });
+        if !is_unreplicated || noticed_ns > end_ns || self.gone_ns() == Some(noticed_ns) {
+            return None;
+        }
+        let by = run.names.place(self.fate.by?);
+        let what = match self.losses.len() {
+            1 => format!("has taken over, so a write that {by} acknowledged is lost"),
+            count => format!("has taken over, so {count} writes that {by} acknowledged are lost"),
+        };
+        Some(line(noticed_ns, &run.names.place(self.fate.owner), &what, self.losses[0].cause.sentence()))
+    }
+
+    /// The line for the moment at which the writes are gone.
+    fn gone_line(&self, run: &Summary, end_ns: u64) -> Option<Value> {
+        let gone_ns = self.gone_ns().filter(|at_ns| *at_ns <= end_ns)?;
         let count = self.losses.len();
         let what = match count {
             1 => "has lost a write that it had acknowledged".to_owned(),
@@ -129,11 +151,13 @@ impl LossGroup<'_> {
             End::NotReplicated { .. } => format!("{owner} took over without this data"),
             End::Missing { .. } => self.losses[0].cause.sentence().to_owned(),
         };
-        let who = run.names.place(self.fate.by?);
-        Some(
-            json!({ "t": t, "until": t, "who": [who], "mark": "down", "what": what, "why": why, "ask": { "losses": true } }),
-        )
+        Some(line(gone_ns, &run.names.place(self.fate.by?), &what, &why))
     }
+}
+
+fn line(at_ns: u64, who: &str, what: &str, why: &str) -> Value {
+    let t = millis(at_ns as i64);
+    json!({ "t": t, "until": t, "who": [who], "mark": "down", "what": what, "why": why, "ask": { "losses": true } })
 }
 
 /// Pairs of a time in ms and the number of writes up to then. The first and the last write are among them.

@@ -69,7 +69,11 @@ pub(crate) fn finding(finished: &FinishedRun, index: usize) -> Result<Value, Str
     let finding = run.findings.get(index).ok_or("there is no such finding")?;
     // A saved page carries the answers to all findings, and one violation may be reported hundreds of times.
     let is_first = run.findings[..index].iter().all(|it| it.id != finding.id);
-    Ok(with_experiments(finished, is_first, |inquiry| inquiry.finding(finding)))
+    let answer = with_experiments(finished, is_first, |inquiry| inquiry.finding(finding));
+    Ok(match finished.missed_goal(finding) {
+        Some(goal) => titled(answer, format!("why this goal is missed: {}", goal.text)),
+        None => answer,
+    })
 }
 
 /// An answer with the cause that experiments find, within the budget of a default report.
@@ -352,7 +356,8 @@ impl RunSoFar<'_> {
             let last = self.last(place, |event| from(event) || to(event))?;
             from(&self.run.records[last].event).then_some(last)
         };
-        let down = |event: &Event| matches!(event, Event::StateFail { .. });
+        // A master that has just started is down from the beginning, so it records no change of its state.
+        let down = |event: &Event| matches!(event, Event::StateFail { .. } | Event::StateHeld { .. });
         let up = |event: &Event| matches!(event, Event::StateOk);
         let full = |event: &Event| matches!(event, Event::AofError);
         let written = |event: &Event| matches!(event, Event::AofErrorOver);

@@ -3,7 +3,9 @@
 use std::borrow::Cow;
 
 use rcsim_explain::{NodeStates, RecordedRun};
-use rcsim_observe::{ActionSubject, BinaryReport, Event, Record, RunHarm, Summary};
+use rcsim_observe::{ActionSubject, BinaryReport, Doubt, Event, Finding, Record, RunHarm, Summary};
+use rcsim_report::answer;
+use rcsim_report::applications::HIDDEN_OUTPUT_HINT;
 use rcsim_report::narration::story;
 use rcsim_report::{Interest, StoryLine, Symbol, VerdictText, results, sentence};
 use rcsim_runner::{Keep, Options, Servers, Strictness, judge_on_model, run_observed};
@@ -96,10 +98,8 @@ impl FinishedRun {
         let shown = lines.iter().filter(|line| line.at_ns <= end_ns);
         let losses = loss_groups(run, end_ns);
         let mut lines: Vec<Value> = shown.map(|line| self.line(line)).collect();
-        let gone = losses.iter().filter(|group| group.gone_ns().is_some_and(|at_ns| at_ns <= end_ns));
-        for line in
-            gone.filter_map(|group| group.line(run)).chain(hits.iter().map(|hit| hit.line(&run.names)))
-        {
+        let of_losses = losses.iter().flat_map(|group| group.lines(run, end_ns));
+        for line in of_losses.chain(hits.iter().map(|hit| hit.line(&run.names))) {
             lines.insert(lines.partition_point(|other| other["t"].as_f64() <= line["t"].as_f64()), line);
         }
         let mut told = json!({
@@ -108,7 +108,7 @@ impl FinishedRun {
             "seed": run.seed.to_string(),
             "verdict": run.verdict.name(),
             "reason": VerdictText::of(run).reason,
-            "answer": rcsim_report::answer::to_json(run),
+            "answer": answer::to_json(run),
             "fingerprint": run.fingerprint,
             "end": millis(end_ns as i64),
             "timeout": self.frames.timeout_ms(),
@@ -126,6 +126,9 @@ impl FinishedRun {
         // Server binaries do not show who told them.
         told["news"] = if self.binaries.is_empty() { self.news.to_json(end_ns) } else { json!([]) };
         told["headline"] = VerdictText::of(run).short_sentence(run).into();
+        // A page has no option that shows the details, and has room for them.
+        told["answer"]["rows"] = answer::rows_to_json(&answer::rows(run, true));
+        told["lastingOutage"] = self.lasting_outage();
         told["failure"] = self.failure(end_ns);
         told["hits"] = hits.into_iter().map(MessageHit::to_json).collect();
         told["goals"] = self.goals.iter().map(Goal::to_json).collect();
@@ -137,7 +140,34 @@ impl FinishedRun {
         {
             told.extend(results);
         }
+        self.drop_missed_goals(&mut told["findings"]);
         told
+    }
+
+    /// The goal of an exercise that a finding reports as missed. A learner knows the goals, but not the IDs of findings.
+    pub(crate) fn missed_goal(&self, finding: &Finding) -> Option<&Goal> {
+        let position = finding.facts.expectation.as_ref()?;
+        let is_goal =
+            self.of.scenario.exercise.is_some() && self.binaries.is_empty() && position.check.is_none();
+        if is_goal { self.goals.get(position.index) } else { None }
+    }
+
+    /// The panel of an exercise has the missed goals in plain words, so the list of findings does not repeat them.
+    fn drop_missed_goals(&self, findings: &mut Value) {
+        let Value::Array(findings) = findings else { return };
+        for missed in self.summary.findings.iter().filter(|it| self.missed_goal(it).is_some()) {
+            findings.retain(|it| it["id"] != missed.id.as_str());
+        }
+    }
+
+    /// The outage that has not ended by itself, if that is the first reason to doubt the run.
+    fn lasting_outage(&self) -> Value {
+        match self.summary.judgement().doubts.first() {
+            Some(Doubt::Harm(RunHarm::Outage(outage))) => {
+                json!({ "isOfWrites": outage.is_of_writes, "endsWithFault": outage.is_healed })
+            }
+            _ => Value::Null,
+        }
     }
 
     /// The moment at which a replay shows the first harm for which the run has not passed, and the name of that harm.
@@ -152,8 +182,9 @@ impl FinishedRun {
         let Some(harm) = harms.first().filter(|it| it.shown_ns() <= end_ns) else { return Value::Null };
         let finding = rcsim_runner::main_finding(run)
             .filter(|it| rcsim_runner::excuse(run.scenario, run.options, it).is_none());
-        let name =
-            finding.map(|it| it.id.as_str()).or(self.summary.judgement().harms().next().map(RunHarm::name));
+        let name = finding
+            .map(|it| if self.missed_goal(it).is_some() { "goal missed" } else { it.id.as_str() })
+            .or(self.summary.judgement().harms().next().map(RunHarm::name));
         json!({ "ms": millis(harm.shown_ns() as i64), "name": name.unwrap_or("outage") })
     }
 
@@ -169,29 +200,37 @@ impl FinishedRun {
     }
 
     fn line(&self, line: &StoryLine) -> Value {
+        let goal = self.finding_of(line).and_then(|index| self.missed_goal(&self.summary.findings[index]));
+        let (what, why) = match goal {
+            Some(goal) => (format!("this goal is missed: {}", goal.text), String::new()),
+            // The page has the whole output of a program, and no options.
+            None if line.sentence.why == HIDDEN_OUTPUT_HINT => (line.what(), String::new()),
+            None => (line.what(), line.why()),
+        };
         json!({
             "t": millis(line.at_ns as i64),
             "until": millis(line.last_ns as i64),
             "who": line.who,
             "mark": mark(line.sentence.symbol),
-            "what": line.what(),
-            "why": line.why(),
+            "what": what,
+            "why": why,
             "ask": self.question(line),
         })
+    }
+
+    /// The number of the finding that a line tells.
+    fn finding_of(&self, line: &StoryLine) -> Option<usize> {
+        if line.sentence.symbol != Symbol::Violation {
+            return None;
+        }
+        self.summary.findings.iter().position(|it| it.at_ns == line.at_ns && it.text == line.sentence.why)
     }
 
     /// What the page has to ask to learn why this line came about; nothing for a fault or a command of the timeline.
     fn question(&self, line: &StoryLine) -> Value {
         let run = &self.summary;
         if line.sentence.symbol == Symbol::Violation {
-            let is_it = |finding: &rcsim_observe::Finding| {
-                finding.at_ns == line.at_ns && finding.text == line.sentence.why
-            };
-            return run
-                .findings
-                .iter()
-                .position(is_it)
-                .map_or(Value::Null, |index| json!({ "finding": index }));
+            return self.finding_of(line).map_or(Value::Null, |index| json!({ "finding": index }));
         }
         let first = run.records.partition_point(|record| record.at_ns < line.at_ns);
         let same_time = run.records[first..].iter().take_while(|record| record.at_ns == line.at_ns);
