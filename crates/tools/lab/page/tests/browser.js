@@ -9,13 +9,15 @@ import { join, resolve } from "node:path";
 import { after, before } from "node:test";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { deflateRawSync } from "node:zlib";
-import { chromium } from "playwright-core";
+import { chromium, firefox } from "playwright-core";
 
 /** The program under test. */
 export const RCSIM = process.env.RCSIM ?? fileURLToPath(new URL("../../../../../target/debug/rcsim", import.meta.url));
 /** The lab as one file, if that is to be tested instead of the server. */
 export const ONE_FILE = process.env.LAB_FILE;
 const CHROMIUM = process.env.CHROMIUM ?? "/usr/bin/chromium";
+/** The path of a stock Firefox, if that is to be used instead of Chromium. */
+const FIREFOX = process.env.FIREFOX;
 const AXE = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
 
 /** @typedef {import("playwright-core").Page} Page */
@@ -76,6 +78,7 @@ export function linkTo(url, link) {
 }
 
 export function startBrowser() {
+  if (FIREFOX) return firefox.launch({ channel: "moz-firefox", executablePath: FIREFOX });
   return chromium.launch({ executablePath: CHROMIUM, args: ["--no-sandbox", "--disable-gpu", "--disable-background-networking"] });
 }
 
@@ -94,6 +97,45 @@ export async function openPage(browser, url, options = {}) {
   await page.goto(url);
   await page.locator("#fingerprint:not(:empty)").waitFor({ state: "attached" });
   return { page, errors };
+}
+
+/**
+ * Opens a link for one test, which fails if the page has an error.
+ * @param {import("node:test").TestContext} context
+ * @param {object} link
+ * @param {import("playwright-core").BrowserContextOptions} [options]
+ */
+export async function openLink(context, link, options = {}) {
+  const lab = labForTests();
+  const { page, errors } = await openPage(lab.browser, linkTo(lab.url, link), { viewport: { width: 1366, height: 768 }, reducedMotion: "reduce", ...options });
+  context.after(async () => {
+    await page.close();
+    assert.deepEqual(errors, []);
+  });
+  return page;
+}
+
+/**
+ * The texts of those elements that a reader can see from top to bottom without scrolling.
+ * @param {import("playwright-core").Locator} elements
+ */
+export function inView(elements) {
+  return elements.evaluateAll((all) => {
+    const isSeen = (/** @type {Element} */ element) => {
+      const { left, width, top, bottom } = element.getBoundingClientRect();
+      return [top + 3, bottom - 3].every((y) => element.contains(document.elementFromPoint(left + width / 2, y)));
+    };
+    return all.filter(isSeen).map((element) => element.textContent);
+  });
+}
+
+/**
+ * Fails unless there is such an element, and each of them is in view.
+ * @param {import("playwright-core").Locator} elements
+ */
+export async function assertInView(elements) {
+  await elements.first().waitFor();
+  assert.deepEqual(await inView(elements), await elements.allTextContents(), "these are in view");
 }
 
 /**

@@ -4,30 +4,14 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { inflateRawSync } from "node:zlib";
-import { ISOLATED, ONE_FILE, changed, kill, labForTests, linkTo, openPage, seek, startLab } from "./browser.js";
+import { ISOLATED, ONE_FILE, changed, kill, labForTests, linkTo, openLink, openPage, seek, startLab } from "./browser.js";
 import { overlaps } from "./overlaps.js";
 
 /** @typedef {import("playwright-core").Page} Page */
 
 const lab = labForTests();
-const LAPTOP = { width: 1366, height: 768 };
 const PHONE = { width: 390, height: 844 };
 const ELECTIONS = "course/05-a-replica-takes-over";
-
-/**
- * Opens a link for one test, which fails if the page has an error.
- * @param {import("node:test").TestContext} context
- * @param {object} link
- * @param {import("playwright-core").BrowserContextOptions} [options]
- */
-async function open(context, link, options = {}) {
-  const { page, errors } = await openPage(lab.browser, linkTo(lab.url, link), { viewport: LAPTOP, reducedMotion: "reduce", ...options });
-  context.after(async () => {
-    await page.close();
-    assert.deepEqual(errors, []);
-  });
-  return page;
-}
 
 /** Opens lesson 5 at its first step, and goes on to another one. @param {Page} page @param {number} step */
 async function goToStep(page, step) {
@@ -43,9 +27,10 @@ function addressed(page, isReady) {
 }
 
 test("the arrows and Space lead through a lesson, and never move its picture alone", async (context) => {
-  const page = await open(context, { scenario: ISOLATED });
+  const page = await openLink(context, { scenario: ISOLATED });
   await goToStep(page, 2);
   const moment = await page.locator("#clock").textContent();
+  await page.keyboard.press("ArrowRight");
   await page.keyboard.press("ArrowRight");
   assert.deepEqual([await page.locator(".right").count(), await page.locator("#clock").textContent()], [1, moment]);
   await page.keyboard.press("Space");
@@ -61,14 +46,14 @@ test("the arrows and Space lead through a lesson, and never move its picture alo
 });
 
 test("a lesson says when its picture shows another moment, and leads back", async (context) => {
-  const page = await open(context, { from: ELECTIONS, lesson: 2, ms: 29_000 });
+  const page = await openLink(context, { from: ELECTIONS, lesson: 2, ms: 29_000 });
   await page.getByText("The picture shows another moment").waitFor();
   await page.getByRole("button", { name: "Return to this step" }).click();
   assert.deepEqual([await page.locator("#clock").textContent(), await page.locator(".elsewhere").count()], ["27.717 s", 0]);
 });
 
 test("a double click chooses no answer and skips no step", async (context) => {
-  const page = await open(context, { scenario: ISOLATED });
+  const page = await openLink(context, { scenario: ISOLATED });
   await goToStep(page, 2);
   await page.getByRole("button", { name: "Show the answer" }).dblclick({ position: { x: 30, y: 3 } });
   // Where the second click lands depends on the font, so it is also aimed at a wrong answer.
@@ -78,7 +63,7 @@ test("a double click chooses no answer and skips no step", async (context) => {
 });
 
 test("a student keeps the answers after a reload, goes back by a step, and sees what is finished", async (context) => {
-  const page = await open(context, { scenario: ISOLATED });
+  const page = await openLink(context, { scenario: ISOLATED });
   await goToStep(page, 2);
   await page.getByRole("button", { name: "it is a slower machine" }).click();
   await addressed(page, (link) => link.lesson === 2);
@@ -91,7 +76,7 @@ test("a student keeps the answers after a reload, goes back by a step, and sees 
   await page.locator(".right").waitFor();
   while (!(await page.getByText("5 of 5").isVisible())) await page.keyboard.press(".");
   await page.locator("#lessons").click();
-  assert.deepEqual(await page.getByRole("button", { name: /finished/ }).allInnerTexts(), ["5 A replica takes over ✓"]);
+  assert.deepEqual(await page.getByRole("button", { name: /finished/ }).allInnerTexts(), ["Lesson 5: A replica takes over by election ✓"]);
 });
 
 test("the lab starts with the lesson of its scenario", { skip: Boolean(ONE_FILE) }, async (context) => {
@@ -103,7 +88,7 @@ test("the lab starts with the lesson of its scenario", { skip: Boolean(ONE_FILE)
 });
 
 test("a reload while the run plays keeps the action and the open tab", async (context) => {
-  const page = await open(context, { from: "lab/first", ms: 2000 }, { reducedMotion: "no-preference" });
+  const page = await openLink(context, { from: "lab/first", ms: 2000 }, { reducedMotion: "no-preference" });
   await kill(page, "n1");
   await page.getByRole("button", { name: "Slots", exact: true }).click();
   await addressed(page, (link) => link.acts.length === 1 && link.tab === "Slots");
@@ -114,7 +99,7 @@ test("a reload while the run plays keeps the action and the open tab", async (co
 });
 
 test("a narrow window shows the whole text of a step, and says that it goes on", async (context) => {
-  const page = await open(context, { scenario: ISOLATED }, { viewport: PHONE });
+  const page = await openLink(context, { scenario: ISOLATED }, { viewport: PHONE });
   await goToStep(page, 1);
   assert.match(await page.locator("#lesson-panel").innerText(), /Elections are numbered with a counter/);
   await page.locator("#lesson-panel.continues").waitFor();
@@ -124,13 +109,13 @@ test("a narrow window shows the whole text of a step, and says that it goes on",
 });
 
 test("on a phone, each voter's answer is beside the arrows of a split vote", async (context) => {
-  const page = await open(context, { from: "course/14-a-split-vote", seed: "3", lesson: 3, ms: 9000 }, { viewport: PHONE });
+  const page = await openLink(context, { from: "course/14-a-split-vote", seed: "3", lesson: 3, ms: 9000 }, { viewport: PHONE });
   await page.locator("#ring:not([aria-busy])", { hasText: /refused n7/ }).filter({ hasText: /refused n4/ }).waitFor();
   assert.deepEqual(await overlaps(page), []);
 });
 
 test("the saved picture has the styles of the screen", async (context) => {
-  const page = await open(context, { scenario: ISOLATED, ms: 4000 });
+  const page = await openLink(context, { scenario: ISOLATED, ms: 4000 });
   await page.locator("#ring:not([aria-busy])", { hasText: "SET: OK" }).waitFor();
   // All that can be painted differently, whichever of it the style sheet uses.
   const painted = (/** @type {Element} */ svg) => [...svg.querySelectorAll("g *")].filter((it) => !it.matches(".traveller")).map((element) => {
@@ -146,7 +131,7 @@ test("the saved picture has the styles of the screen", async (context) => {
 });
 
 test("an exercise shows units, offers only its own actions, and leads to the next one", async (context) => {
-  const page = await open(context, { from: "exercises/1-choose-a-timeout" });
+  const page = await openLink(context, { from: "exercises/1-choose-a-timeout" });
   const field = page.getByLabel("cluster-node-timeout");
   await field.fill("4");
   assert.match(await page.locator(".setting").innerText(), /ms$/);
@@ -161,7 +146,7 @@ test("an exercise shows units, offers only its own actions, and leads to the nex
 });
 
 test("cutting off a master loses writes, or the lab says why not", async (context) => {
-  const page = await open(context, { from: "lab/first", ms: 2000 });
+  const page = await openLink(context, { from: "lab/first", ms: 2000 });
   const cutOff = () => changed(page, () => page.getByRole("button", { name: "✂ Partition" }).click());
   await page.locator("[data-node=n2]").click();
   await cutOff();
@@ -177,14 +162,14 @@ test("cutting off a master loses writes, or the lab says why not", async (contex
 });
 
 test("a changed example has no expectations of its own, and a footer gives a loss once", async (context) => {
-  const page = await open(context, { from: "library/isolated-master-with-clients", settings: { "min-replicas-to-write": "1", "min-replicas-max-lag": "1" }, timeout: 500 });
+  const page = await openLink(context, { from: "library/isolated-master-with-clients", settings: { "min-replicas-to-write": "1", "min-replicas-max-lag": "1" }, timeout: 500 });
   assert.doesNotMatch(await page.locator("#verdict").innerText(), /✗/);
   await changed(page, () => page.goto(linkTo(lab.url, { scenario: { ...ISOLATED, expect: [{ "lost-acknowledged-writes": 0 }] } })));
   assert.equal((await page.locator("#verdict").innerText()).match(/\d+ acknowledged writes/g)?.length, 1);
 });
 
 test("a typed command appears in the reader's words, and only if it is accepted", async (context) => {
-  const page = await open(context, { scenario: { name: "calm", until: "3s" }, ms: 1000 });
+  const page = await openLink(context, { scenario: { name: "calm", until: "3s" }, ms: 1000 });
   await page.locator("#operate").click();
   const line = page.getByLabel("The arguments of redis-cli");
   await line.fill("   ");
@@ -201,7 +186,7 @@ test("a typed command appears in the reader's words, and only if it is accepted"
 });
 
 test("the keys work from the slider, and Start again starts at the beginning", async (context) => {
-  const page = await open(context, { scenario: { name: "calm", until: "3s" }, ms: 2000 });
+  const page = await openLink(context, { scenario: { name: "calm", until: "3s" }, ms: 2000 });
   await changed(page, () => page.locator("#timeout").click({ position: { x: 20, y: 8 } }));
   await changed(page, () => page.keyboard.press("u"));
   await page.keyboard.press("Space");

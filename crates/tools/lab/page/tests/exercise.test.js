@@ -151,7 +151,7 @@ test("a new result leaves the typed text, the focus and the hint alone", async (
   await page.keyboard.press("Tab");
   await page.getByText("✓ Solved").waitFor();
   assert.equal(await focused(), "Save my answer");
-  await changed(page, () => page.getByRole("button", { name: /^Seed 2/ }).press("Enter"));
+  await changed(page, () => page.getByRole("button", { name: /^Run 2/ }).press("Enter"));
   assert.deepEqual([await focused(), await page.getByText("Be quick.").isVisible()], ["2✓", true]);
 
   // The refusal of one value must not take back the next one.

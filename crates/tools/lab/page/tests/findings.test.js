@@ -20,6 +20,16 @@ const EMPTY_MASTER = {
   end: "until",
 };
 
+/** With seed 3, a partition loses 6 writes at 21.2 s, and a restart loses 118 more at 40.019 s. */
+const CHAOS = {
+  name: "random faults",
+  seed: 3,
+  cluster: { settings: { "cluster-node-timeout": "2s" } },
+  clients: [{ name: "app", rate: "20/s" }],
+  nemesis: { from: "5s", to: "40s", faults: { crash: 1, pause: 1, partition: 1 } },
+  until: "50s",
+};
+
 /** It sends its INCR again after a broken connection. With the argument `check` it notices that. */
 const PROGRAM = String.raw`
 import os, socket, sys
@@ -147,5 +157,37 @@ test("the page of a sweep has the verdict and the findings before the plots", as
   const [verdict, findings, plot] = await page.locator("h2").allTextContents();
   assert.match(verdict, /^verdict: violated/);
   assert.deepEqual([findings, plot], ["Findings", "Time down in a run"]);
+  assert.match(await page.locator("dl").first().innerText(), /^cause\s+in seed 1: n1 is killed/);
+  assert.doesNotMatch(await page.locator("body").innerText(), /-v\b/);
+  await page.close();
+});
+
+/** Opens the page of the random faults with one expectation, which they miss. @param {object} expectation */
+async function openChaos(expectation) {
+  writeFileSync(join(folder, "chaos.json"), JSON.stringify({ ...CHAOS, expect: [expectation] }));
+  const { page } = await openPage(lab.browser, writePage("chaos.html", 1, ["run", "chaos.json"]));
+  await page.locator("#why").waitFor();
+  return page;
+}
+
+test("a replay opens where the limit of lost writes is exceeded, and has the cause and the advice of the terminal", async () => {
+  const page = await openChaos({ "lost-acknowledged-writes": { "at-most": 50 } });
+  assert.equal(await page.locator("#clock").textContent(), "40.019 s");
+  assert.match(await page.locator("#answer").innerText(), /^cause\s+of the 118 writes.*n5 is killed.*what helps\s+--set appendonly=yes/s);
+  assert.doesNotMatch((await page.locator("body").textContent()) ?? "", /-v\b/);
+  await page.close();
+});
+
+test("a replay opens where the requests failed, and says why a master that has just started refuses them", async () => {
+  const page = await openChaos({ availability: "99%" });
+  assert.match(await page.locator("#says").innerText(), /sees requests to n5 fail \(CLUSTERDOWN/);
+  await page.locator("#why").click();
+  assert.match(await page.locator("#why-panel").innerText(), /a master that has just started waits/);
+  await page.close();
+});
+
+test("a replay opens at the first operation that is not linearizable", async () => {
+  const page = await openChaos({ linearizable: true });
+  assert.match((await page.locator("#clock").textContent()) ?? "", /^21\.\d+ s$/);
   await page.close();
 });

@@ -42,6 +42,7 @@ test("a remote leads through a lesson, to its questions and their answers, and b
   await panel.getByText("2 of 5").waitFor();
   assert.equal(await panel.locator(".right").count(), 0);
   await page.keyboard.press("PageDown");
+  await page.keyboard.press("PageDown");
   await panel.locator(".right").waitFor();
   await page.keyboard.press("PageUp");
   await panel.locator(".right").waitFor({ state: "detached" });

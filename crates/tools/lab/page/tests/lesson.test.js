@@ -121,7 +121,7 @@ test("the lesson on gossip opens with its subject, names the bandwidth, and lead
   await page.getByRole("button", { name: "Gossip spreads the news" }).click();
   await panel.getByText("gossip: what the sender knows").waitFor();
   assert.doesNotMatch(await panel.innerText(), /next stop|of 5/);
-  for (let press = 0; press < 5; press++) await page.keyboard.press(".");
+  for (let press = 0; press < 6; press++) await page.keyboard.press(".");
   assert.match(await panel.locator(".gossip").innerText(), /from n4 to n6.*gossip.*e1.*n6 learns of e1/s);
   await page.keyboard.press(".");
   assert.match(await panel.innerText(), /5 of 5.*kB per second/s);

@@ -34,9 +34,9 @@ export function overlaps(page) {
     });
     if (all("#play")[0].box.bottom > innerHeight) found.push("Play is below the fold");
     const [lesson] = all(".plain #lesson-panel");
-    // A step may be longer than its panel if it says so, but the way on is always in sight.
+    // In a narrow window the panel has no box of its own. A step may be longer than its panel if it says so, but the way on is always in sight.
     for (const { text, box } of all(".plain #lesson-panel :is(.way button, #lesson-panel:not(.continues) .answers button)")) {
-      if (box.bottom > Math.min(innerHeight, lesson.box.bottom)) found.push(`"${text}" is below the fold`);
+      if (box.bottom > Math.min(innerHeight, lesson.box.bottom || Infinity)) found.push(`"${text}" is below the fold`);
     }
     if (document.documentElement.scrollWidth > innerWidth) found.push("the page scrolls sideways");
     return found;
