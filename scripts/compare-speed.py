@@ -175,7 +175,7 @@ WORKS = [
     Work("a sweep of a short scenario, 1,000 seeds", "explore {file} --seeds 1000 --jobs 1", short_scenario),
     Work("a sweep with the default client, 60 seeds", "explore {file} --seeds 60 --jobs 1", busy_durability, 150),
     Work("a sweep with 4 GB in each shard, 60 seeds", "explore {file} --seeds 60 --jobs 1", large_durability, 4),
-    Work("the report of a failing run with the default client", "run {file} --seed 3", busy_durability, 150),
+    Work("the report of a failing run with the default client", "run {file} --seed 2", busy_durability, 150),
     Work("`explain` with 4 GB in each shard", "explain {file} --seed 3", large_durability, 4),
     Work("`shrink` with 4 GB in each shard", "shrink {file} --seed 3", large_durability, 4),
     Work("40 minutes with random faults", RUN, soak, 2400, has_growth=True),

@@ -15,7 +15,7 @@ fn stored(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/compatibility/0.7").join(name)
 }
 
-fn json_in(file: &Path) -> Value {
+pub(crate) fn json_in(file: &Path) -> Value {
     serde_json::from_str(&fs::read_to_string(file).expect("it exists")).expect("it is JSON")
 }
 
@@ -24,12 +24,16 @@ fn files_in(folder: &Path) -> Vec<PathBuf> {
     entries.map(|entry| entry.expect("it can be read").path()).filter(|path| path.is_file()).collect()
 }
 
-/// Copies a stored folder, because rcsim locks the folders that it reads.
 fn copy_of(name: &str) -> PathBuf {
-    let copy = empty_folder(&format!("{}-0.7", name.replace('/', "-")));
+    copy_of_folder(&stored(name), &format!("{}-0.7", name.replace('/', "-")))
+}
+
+/// Copies a stored folder, because rcsim locks the folders that it reads.
+pub(crate) fn copy_of_folder(folder: &Path, name_of_copy: &str) -> PathBuf {
+    let copy = empty_folder(name_of_copy);
     let failures = copy.join("failures");
     fs::create_dir(&failures).expect("a scratch folder");
-    for (from, to) in [(stored(name), &copy), (stored(name).join("failures"), &failures)] {
+    for (from, to) in [(folder.to_owned(), &copy), (folder.join("failures"), &failures)] {
         for file in files_in(&from) {
             fs::copy(&file, to.join(file.file_name().expect("a file"))).expect("a scratch file");
         }
@@ -60,7 +64,7 @@ fn assert_keeps(old: &Value, new: &Value, place: &str) {
     }
 }
 
-fn assert_keeps_parts(old: &Value, new: &Value, pointers: &[&str]) {
+pub(crate) fn assert_keeps_parts(old: &Value, new: &Value, pointers: &[&str]) {
     for pointer in pointers {
         let [old, new] = [old, new].map(|report| report.pointer(pointer).expect(pointer));
         assert_keeps(old, new, pointer);
@@ -76,16 +80,19 @@ fn saved_scenarios_and_findings_keep_all_their_keys() {
         files.extend(files_in(&build.join("search/failures")));
     }
     assert_eq!(files.len(), 18);
-    for file in files {
-        let text = fs::read_to_string(&file).expect("it is committed");
-        let scenario =
-            rcsim_scenario::parse(&text, path(&file), &rcsim_runner::vocabulary()).expect("it is valid");
-        let new: Value = serde_json::from_str(&scenario.to_json()).expect("it is JSON");
-        let mut old = json_in(&file);
-        // The checksum is about the file, and no part of the scenario.
-        old.as_object_mut().expect("an object").remove("x-rcsim-checksum");
-        assert_keeps(&old, &new, path(&file));
-    }
+    files.iter().for_each(|file| assert_keeps_all_keys(file));
+}
+
+/// Reads a stored scenario, and requires all its values in what this build writes.
+pub(crate) fn assert_keeps_all_keys(file: &Path) {
+    let text = fs::read_to_string(file).expect("it is committed");
+    let scenario =
+        rcsim_scenario::parse(&text, path(file), &rcsim_runner::vocabulary()).expect("it is valid");
+    let new: Value = serde_json::from_str(&scenario.to_json()).expect("it is JSON");
+    let mut old = json_in(file);
+    // The checksum is about the file, and no part of the scenario.
+    old.as_object_mut().expect("an object").remove("x-rcsim-checksum");
+    assert_keeps(&old, &new, path(file));
 }
 
 #[test]

@@ -60,6 +60,8 @@ mod compatibility_0_5_search;
 mod compatibility_0_6;
 #[path = "../../../../tests/compatibility/0.7/stored.rs"]
 mod compatibility_0_7;
+#[path = "../../../../tests/compatibility/0.8/stored.rs"]
+mod compatibility_0_8;
 mod compose_projects;
 #[cfg(unix)]
 mod consistency;
