@@ -17,7 +17,7 @@ export const RCSIM = process.env.RCSIM ?? fileURLToPath(new URL("../../../../../
 export const ONE_FILE = process.env.LAB_FILE;
 const CHROMIUM = process.env.CHROMIUM ?? "/usr/bin/chromium";
 /** The path of a stock Firefox, if that is to be used instead of Chromium. */
-const FIREFOX = process.env.FIREFOX;
+export const FIREFOX = process.env.FIREFOX;
 const AXE = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
 
 /** @typedef {import("playwright-core").Page} Page */
@@ -78,7 +78,8 @@ export function linkTo(url, link) {
 }
 
 export function startBrowser() {
-  if (FIREFOX) return firefox.launch({ channel: "moz-firefox", executablePath: FIREFOX });
+  // A stock Firefox cannot emulate media for one page, so all its pages have reduced motion.
+  if (FIREFOX) return firefox.launch({ channel: "moz-firefox", executablePath: FIREFOX, firefoxUserPrefs: { "ui.prefersReducedMotion": 1 } });
   return chromium.launch({ executablePath: CHROMIUM, args: ["--no-sandbox", "--disable-gpu", "--disable-background-networking"] });
 }
 
@@ -89,7 +90,7 @@ export function startBrowser() {
  * @param {import("playwright-core").BrowserContextOptions} [options]
  */
 export async function openPage(browser, url, options = {}) {
-  const page = await browser.newPage({ viewport: { width: 1440, height: 900 }, ...options });
+  const page = await browser.newPage({ viewport: { width: 1440, height: 900 }, ...options, ...(FIREFOX && { reducedMotion: undefined, colorScheme: undefined }) });
   /** @type {string[]} */
   const errors = [];
   page.on("console", (message) => message.type() === "error" && errors.push(message.text()));

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { assertInView, changed, inView, labForTests, openLink } from "./browser.js";
+import { FIREFOX, assertInView, changed, inView, labForTests, openLink } from "./browser.js";
 
 labForTests();
 const PHONE = { viewport: { width: 375, height: 600 } };
@@ -38,7 +38,7 @@ test("in a lecture, the down key scrolls a long step and the up key returns, and
   assert.match(await page.locator("#lesson-panel h2").innerText(), /Gossip spreads the news 5 of 5/);
 });
 
-test("a key or a click just after an animation shows no answer, and neither does a key that is held down", async (context) => {
+test("a key or a click just after an animation shows no answer, and neither does a key that is held down", { skip: Boolean(FIREFOX) }, async (context) => {
   const page = await openStep(context, { from: "course/03-pfail-is-an-opinion", seed: "4", lesson: 1, ms: 9000 }, { reducedMotion: "no-preference" });
   // Both happen inside the page, at the instant at which the question appears, however busy the machine is.
   const shown = await page.evaluate(async () => {

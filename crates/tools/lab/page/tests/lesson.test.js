@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { accessibility, labForTests, linkTo, openPage } from "./browser.js";
+import { FIREFOX, accessibility, labForTests, linkTo, openPage } from "./browser.js";
 import { overlaps } from "./overlaps.js";
 
 const lab = labForTests();
@@ -45,7 +45,7 @@ test("a lesson asks, goes on, waits while the reader changes the run, and ends",
   await page.close();
 });
 
-test("time runs to the next stop of a lesson, though the first frame may be older than the click", async () => {
+test("time runs to the next stop of a lesson, though the first frame may be older than the click", { skip: Boolean(FIREFOX) }, async () => {
   const { page, errors } = await openPage(lab.browser, lab.url, { viewport: { width: 360, height: 740 } });
   // On a busy machine the browser tells a frame the time at which it was due, which can be before the click.
   await page.evaluate(() => {

@@ -38,7 +38,7 @@ test("each event can be asked about, those too that the cluster did not bring ab
   await kill(page, "n1");
   await goOnTo(page, /n1 is killed/);
   await page.keyboard.press("w");
-  assert.match(await answer(page, /Why n1 is killed/), /done to the cluster/);
+  assert.match(await answer(page, /This event has no cause inside the cluster/), /n1 is killed.*did that to the cluster/s);
   await goOnTo(page, /client c1 sees requests to n1 fail/);
   await page.keyboard.press("w");
   assert.match(await answer(page, /Why n1 did not serve/), /n1 is killed/);
