@@ -8,7 +8,7 @@ use super::{generator, list, text};
 
 /// Reasons, each with paths. A path includes all below it. The keys that every entry has are `timeline.KEY`.
 const NOT_DRAWN: &[(&str, &str)] = &[
-    ("it changes nothing in a run", "$schema format description lesson log exercise wire timeline.origin cluster.releases cluster.assumed-version"),
+    ("it changes nothing in a run", "$schema format description lesson log exercise wire timeline.origin cluster.releases cluster.assumed-version cluster.imported"),
     (
         "it decides the verdict, and no figure of the closing lines",
         "expect accept known-weaknesses generated timeline.check timeline.command.reply timeline.cli.exit timeline.cli.prints

@@ -252,6 +252,17 @@ fn generated_runs_are_judged_and_their_written_plans_replay_them() {
     assert!(drills > 0);
 }
 
+#[test]
+fn a_small_cluster_is_judged_once_it_has_stayed_healthy_unless_a_probe_may_still_act() {
+    let death = [("timeline", r#"[{ "at": "1s", "crash": "n1" }]"#), ("until", "8s"), ("end", "judged")];
+    let early = run(HEALTHY, &death);
+    assert!(early.judgement().unjudged.is_empty() && early.verdict == Verdict::Passed);
+    assert!((12..=15).contains(&(early.sim_ns / SECOND_NS)), "{}", early.sim_ns);
+
+    let probed = run(HEALTHY, &[&death[..], &[("cluster.liveness-probe", r#"{ "every": "5s" }"#)]].concat());
+    assert!(probed.sim_ns > 20 * SECOND_NS, "{}", probed.sim_ns);
+}
+
 /// Its worst-case time limits last more than three minutes.
 const FOUR_FAILOVERS: &str = r#"{
     "name": "four of eleven masters fail",

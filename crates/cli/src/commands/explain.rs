@@ -28,6 +28,16 @@ const DEFAULT_EVENT: &str = "promoted";
 /// The lines for a note before the answer, and for an empty line and the command after it.
 const LINES_AROUND: usize = 4;
 
+fn run_options(arguments: &ExplainArguments, seed: u64) -> Options {
+    Options {
+        keep: Keep::All,
+        known_weaknesses: arguments.known_weaknesses.into(),
+        until_ns: arguments.until.map(|until| until.as_nanos()),
+        workers: rcsim_explore::ALL_CORES,
+        ..Options::seeded(seed)
+    }
+}
+
 /// Runs the scenario and prints the explanation.
 pub(crate) fn explain(arguments: &ExplainArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
     let source = programs::find_source(
@@ -37,15 +47,7 @@ pub(crate) fn explain(arguments: &ExplainArguments, terminal: &Terminal) -> Resu
     )?;
     let (scenario, seed) = programs::scenario(&source, &arguments.common, &arguments.program, terminal)?;
     let (servers, scenario) = servers::with_plan(&arguments.servers, scenario, seed)?;
-    let known_weaknesses = arguments.known_weaknesses.into();
-    let until_ns = arguments.until.map(|until| until.as_nanos());
-    let options = Options {
-        keep: Keep::All,
-        known_weaknesses,
-        until_ns,
-        workers: rcsim_explore::ALL_CORES,
-        ..Options::seeded(seed)
-    };
+    let options = run_options(arguments, seed);
     let go_on = || !interrupt::was_pressed();
     let spinner = Spinner::new("simulating", terminal);
     let mut observed = interrupt::promptly(|go_on| ObservedRun::of(&scenario, &options, &servers, go_on))?;

@@ -30,8 +30,9 @@ impl Workers {
         go_on: GoOn<'_>,
         work: &(dyn Fn(T, GoOn<'_>) -> R + Sync),
     ) -> Vec<R> {
-        let Some(spread) = self.0.filter(|_| items.len() > 1) else {
-            return items.into_iter().map(|item| work(item, go_on)).collect();
+        let spread = match self.0 {
+            Some(spread) if items.len() > 1 => spread,
+            _ => return items.into_iter().map(|item| work(item, go_on)).collect(),
         };
 
         let may_go_on = AtomicBool::new(go_on());

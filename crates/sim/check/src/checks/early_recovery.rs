@@ -42,11 +42,11 @@ impl EarlyRecovery {
     pub(super) fn stay_ns(&self, facts: &Facts) -> Option<u64> {
         let stay_ns = SHORTEST_STAY_NS.max(2 * facts.timing.node_timeout_ns);
         let short_ns = SHORT_LIMIT_NS.max(2 * stay_ns);
-        if self.is_final && facts.timing.heartbeats() <= short_ns {
-            return Some(SHORTEST_FINAL_STAY_NS.max(2 * facts.timing.node_timeout_ns));
-        }
         // The first test spares a large cluster the count of its failovers at each event.
-        (facts.timing.heartbeats() > short_ns || state_ok_bound(facts) > short_ns).then_some(stay_ns)
+        if facts.timing.heartbeats() > short_ns || state_ok_bound(facts) > short_ns {
+            return Some(stay_ns);
+        }
+        self.is_final.then(|| SHORTEST_FINAL_STAY_NS.max(2 * facts.timing.node_timeout_ns))
     }
 
     /// The time of the next look, in ns.

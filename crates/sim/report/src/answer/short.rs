@@ -2,7 +2,6 @@
 
 use rcsim_observe::impact::Downtime;
 use rcsim_observe::{Event, Summary};
-use rcsim_protocol::phrases::counted_with_commas;
 
 use super::lost::{loss_causes, lost};
 use super::{AnswerRow, at_the_end, downtime, node_problems, not_judged, occasional_rows};
@@ -87,12 +86,8 @@ fn losses(run: &Summary, told: Told) -> Option<AnswerRow> {
         row.lines.extend(crate::losses::of_application(run));
     }
     if told.loss_count && is_loss_by_design(run) {
-        let mut line = "by design: Redis does not guarantee durability in this case".to_owned();
-        // The verdict has the number too, but a row must make sense by itself.
-        if row.lines.is_empty() {
-            line = format!("{}, {line}", counted_with_commas(run.losses.len() as u64, "acknowledged write"));
-        }
-        row.lines.push(line);
+        let subject = if row.lines.is_empty() { "the writes above, " } else { "" };
+        row.lines.push(format!("{subject}by design: Redis does not guarantee durability in this case"));
     }
     if row.lines.is_empty() { None } else { Some(row) }
 }

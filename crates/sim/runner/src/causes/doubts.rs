@@ -39,7 +39,9 @@ pub fn harms_of_run_harm(run: FinishedRun<'_>, harm: &RunHarm) -> Vec<Harm> {
             );
             is_change && record.place.is_some_and(|it| places.contains(&it))
         });
-        at_the_end(format!("the {state} {}", enumerated(&names, "and")), Box::new(is_in)).shown_at(shown_ns)
+        at_the_end(format!("the {state} {}", enumerated(&names, "and")), Box::new(is_in))
+            .shown_at(shown_ns)
+            .of_nodes()
     };
 
     match harm {
@@ -64,7 +66,7 @@ pub fn harms_of_run_harm(run: FinishedRun<'_>, harm: &RunHarm) -> Vec<Harm> {
         RunHarm::OpenSlot => {
             let is_in = |other: &Summary| !other.impact.open_slots.is_empty();
             let shown_ns = last_ns(summary, &|record| matches!(record.event, Event::SlotOpened { .. }));
-            vec![at_the_end("the half-moved slot".to_owned(), Box::new(is_in)).shown_at(shown_ns)]
+            vec![at_the_end("the half-moved slot".to_owned(), Box::new(is_in)).shown_at(shown_ns).of_nodes()]
         }
         RunHarm::FailingClient => {
             let Some(client) = impact.failing_clients.first().map(|it| it.client) else { return Vec::new() };

@@ -125,8 +125,10 @@ impl<'s, 'a> Search<'s, 'a> {
         }
 
         // The reduced scenario has the user's clients, and must repeat the harm with the seed that the result names.
-        let is_whole = self.kept == self.all && self.seed == self.experiments.original.summary.seed;
-        if !is_whole {
+        let original = self.experiments.original.summary;
+        if self.kept == self.all && self.seed == original.seed {
+            self.witness = sightings(original);
+        } else {
             self.trials.clear();
             self.experiments.thinning = 1;
             let events = self.experiments.events_left;

@@ -11,8 +11,8 @@ const TIMELINE: &str = r#"{ "name": "x", "cluster": { "settings": { "cluster-nod
         { "id": "random", "every": "3s", "times": 3, "pause": "one", "for": "200ms" },
         { "id": "roll", "at": "4s", "rollout": ["n5", "n6"], "away": "1s", "ready": "started" } ] }"#;
 
-fn with_experiments(test: impl FnOnce(&Summary, &dyn Fn(u64) -> Experiments<'static>)) {
-    let scenario = rcsim_scenario::parse(TIMELINE, "x.json", &crate::vocabulary()).expect("it is valid");
+fn with_experiments(text: &str, test: impl FnOnce(&Summary, &dyn Fn(u64) -> Experiments<'static>)) {
+    let scenario = rcsim_scenario::parse(text, "x.json", &crate::vocabulary()).expect("it is valid");
     let summary = crate::run(&scenario, &Options::seeded(1));
     let run = FinishedRun {
         scenario: Box::leak(Box::new(scenario)),
@@ -31,7 +31,7 @@ fn executions(run: &Summary, id: &str) -> Vec<(u64, Vec<String>)> {
 /// The suspects are the first pause, the two nodes of the rollout, and the two later pauses.
 #[test]
 fn what_is_kept_has_its_time_and_its_targets_with_any_seed() {
-    with_experiments(|original, start| {
+    with_experiments(TIMELINE, |original, start| {
         let mut experiments = start(10);
         for seed in 2..6 {
             let run = experiments.run(&[2, 4], seed, None).ok().flatten().expect("it ends");
@@ -44,7 +44,7 @@ fn what_is_kept_has_its_time_and_its_targets_with_any_seed() {
 
 #[test]
 fn a_checkpoint_changes_no_result() {
-    with_experiments(|_, start| {
+    with_experiments(TIMELINE, |_, start| {
         let mut shared = start(10);
         for kept in [&[0, 1, 2, 3, 4][..], &[0, 1, 2, 3], &[0, 1, 4], &[0, 1, 2, 4]] {
             let fresh = start(1).run(kept, 1, None).ok().flatten().expect("it ends");
@@ -55,7 +55,7 @@ fn a_checkpoint_changes_no_result() {
 
 #[test]
 fn the_budget_ends_the_experiments() {
-    with_experiments(|_, start| {
+    with_experiments(TIMELINE, |_, start| {
         let mut experiments = start(1);
         assert!(experiments.run(&[], 1, None).is_ok());
         assert!(experiments.run(&[], 2, None).is_err());
@@ -65,7 +65,7 @@ fn the_budget_ends_the_experiments() {
 #[test]
 #[ignore = "slow"]
 fn a_harm_that_needs_the_full_rate_is_searched_at_the_full_rate() {
-    with_experiments(|original, start| {
+    with_experiments(&TIMELINE.replace("200/s", "1000/s"), |original, start| {
         let paused = |run: &Summary| executions(run, "random").len();
         let due = original.impact.requests.due();
         let fewest = std::rc::Rc::new(std::cell::Cell::new(due));

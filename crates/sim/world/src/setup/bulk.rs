@@ -89,8 +89,9 @@ fn has_steady_devices(scenario: &Scenario) -> bool {
 
 /// The size of a snapshot's pieces. Each piece costs several events, so they are as large as the slowest stage allows.
 pub(super) fn snapshot_piece(scenario: &Scenario, members: &[Member]) -> u64 {
-    let Some(data) = scenario.data.as_ref().filter(|_| has_steady_devices(scenario)) else {
-        return SMALL_PIECE;
+    let data = match &scenario.data {
+        Some(data) if has_steady_devices(scenario) => data,
+        _ => return SMALL_PIECE,
     };
     let stages = [Some(data.rates.save), Some(data.rates.load), data.rates.disk, scenario.network.bandwidth];
     let mut slowest = stages.into_iter().flatten().fold(u64::MAX, |slowest, rate| slowest.min(rate.0));

@@ -1,9 +1,9 @@
 //! Keeps the harm while a scenario shrinks. Otherwise it would end with the shortest way to fail, such as a missed
 //! availability without any client, which no fix can make pass.
 
-use rcsim_observe::FindingKind;
 use rcsim_observe::impact::{Factor, HarmKind, TestedHarm};
-use rcsim_runner::{FinishedRun, Options, SearchBudget};
+use rcsim_observe::{Finding, FindingKind};
+use rcsim_runner::{FinishedRun, Harm, Options, SearchBudget};
 use rcsim_scenario::{Scenario, Span, When};
 
 use super::{NeededFaults, Shrink, run_once, with_harms_as_findings};
@@ -46,7 +46,7 @@ impl Shrink {
             let run = FinishedRun { scenario: plan, options: &options, servers: &self.servers, summary };
             let mut harms =
                 match summary.findings.iter().find(|it| Signature::of(summary, it) == self.signature) {
-                    Some(finding) => rcsim_runner::harms_of_finding(run, finding),
+                    Some(finding) => with_own_harm(rcsim_runner::harms_of_finding(run, finding), finding),
                     None => {
                         let harm = summary.judgement().harms().find(|it| it.name() == self.signature.id)?;
                         rcsim_runner::harms_of_run_harm(run, harm)
@@ -175,6 +175,16 @@ impl Shrink {
         }
         Some(gravest)
     }
+}
+
+/// Puts the harm at the finding's time among those that are tried. Of several losses, that one decides the signature, so the
+/// cause of a graver one may not show the same finding.
+fn with_own_harm(mut harms: Vec<Harm>, finding: &Finding) -> Vec<Harm> {
+    let own = (0..harms.len()).min_by_key(|index| harms[*index].shown_ns().abs_diff(finding.at_ns));
+    if let Some(own) = own.filter(|own| *own >= HARMS_TRIED) {
+        harms.swap(own, HARMS_TRIED - 1);
+    }
+    harms
 }
 
 /// The timeline indexes of the faults.
