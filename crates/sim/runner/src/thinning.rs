@@ -12,8 +12,10 @@ pub(crate) const MOST_THINNING: u64 = 10;
 const LEAST_THINNING: u64 = 3;
 /// A thinned rerun must still lose about so many writes, so that it does not miss the loss by chance.
 const FEWEST_LOSSES: u64 = 10;
-/// A request takes about four events, so requests are then half of a run.
-const MOST_EVENTS_PER_REQUEST: u64 = 8;
+/// A cluster without clients has about so many events for each bus message, which is also what a request takes.
+const EVENTS_PER_MESSAGE: u64 = 4;
+/// Thinning saves at most this factor of a budget. Any further gain goes into more experiments.
+const MOST_SAVING: u64 = 3;
 const MINUTE: Span = Span::from_secs(60);
 
 /// The greatest factor with which a loss of so many writes still shows.
@@ -26,8 +28,14 @@ pub(crate) fn thinning(scenario: &Scenario, run: &Summary, most: u64) -> u64 {
     let has_only_rates = scenario.clients.iter().all(|client| client.pacing != Pacing::Closed)
         && !scenario.runs_programs()
         && !run.has_interventions();
-    let is_busy = run.impact.requests.due().saturating_mul(MOST_EVENTS_PER_REQUEST) >= run.events;
+    let is_busy = run.impact.requests.due() >= run.messages;
     if has_only_rates && is_busy && most >= LEAST_THINNING { most.min(MOST_THINNING) } else { 1 }
+}
+
+/// A thinned search makes at least as many experiments as one at the full rate, if its budget is divided by this.
+pub(crate) fn saving(run: &Summary, factor: u64) -> u64 {
+    let thinned_events = run.messages * EVENTS_PER_MESSAGE + run.events / factor;
+    (run.events / thinned_events.max(1)).clamp(1, MOST_SAVING)
 }
 
 /// The scenario with each client's rate divided by this factor.

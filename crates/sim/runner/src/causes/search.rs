@@ -19,7 +19,7 @@ use super::FinishedRun;
 use super::experiments::{Experiments, OutOfBudget};
 use super::harm::Harm;
 use super::story::{Sighting, sightings};
-use crate::thinning::thinning;
+use crate::thinning::{saving, thinning};
 
 /// Other seeds are tried until so many have the harm, or twice as many if that leaves a doubt.
 const ENOUGH_HITS: u64 = 4;
@@ -76,7 +76,10 @@ pub(super) fn cause_of(harm: &Harm, experiments: &mut Experiments<'_>) -> Tested
     experiments.thinning = thinning(scenario, summary, harm.most_thinning);
     if experiments.thinning > 1 {
         let events = experiments.events_left;
+        let saving = saving(summary, experiments.thinning);
+        experiments.events_left /= saving;
         if let Some(tested) = Search::new(harm, experiments).with_thinned_clients() {
+            experiments.events_left *= saving;
             return tested;
         }
         experiments.thinning = 1;
