@@ -192,6 +192,12 @@ fn a_healthy_import_keeps_its_names_and_takes_zones_and_data() {
         assert!(listed.stderr.contains("--zone a=cache-2"), "{listed:?}");
     }
 
+    // A cluster that is not healthy is reordered too.
+    let damage = "sed '0,/master -/s//master,fail -/' nodes.txt | rcsim import nodes - -o failed.json";
+    bash(&folder, damage, 0);
+    let listed = bash(&folder, r#"rcsim run failed.json --set 'zones=["a","b","c","a","b"]'"#, 2);
+    assert!(listed.stderr.contains("--zone a=n1"), "{listed:?}");
+
     // Without the master of each replica, a short list of names is a slip.
     let slip = bash(&folder, "rcsim run live.json --set 'nodes=[]' --set zones=3", 2);
     assert!(slip.stderr.contains("5 names for 6 nodes"), "{slip:?}");

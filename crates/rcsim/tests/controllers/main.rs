@@ -71,13 +71,18 @@ fn an_order_that_does_harm_is_named_as_the_cause() {
         platform.order("crash n2 n5 for 8s").await;
         watch(platform).await;
     });
+    let report = report_of_long_outage(cluster);
+    assert!(report.contains("cause controller orders `crash n2 n5 for 8s` at T+03.000s"), "{report}");
+    assert!(!report.contains("CLUSTER INFO"), "{report}");
+}
+
+/// The report, in one line, of a property whose only fault is harmless, so that the controller is to blame.
+fn report_of_long_outage(cluster: rcsim::Builder) -> String {
     let faults = lasting_at_most(timelines(&[Family::Pause], 1..=1), Duration::from_millis(200));
     let property = Property::new(cases_of(cluster.until(20 * SECOND), faults)).cases(1);
 
     let report = property.recovers_within(5 * SECOND).must_fail().unwrap().to_string();
-    let report = Vec::from_iter(report.split_whitespace()).join(" ");
-    assert!(report.contains("cause controller orders `crash n2 n5 for 8s` at T+03.000s"), "{report}");
-    assert!(!report.contains("CLUSTER INFO"), "{report}");
+    Vec::from_iter(report.split_whitespace()).join(" ")
 }
 
 #[test]
@@ -89,11 +94,7 @@ fn of_a_series_of_orders_only_the_harmful_last_one_is_named() {
         }
         watch(platform).await;
     });
-    let faults = lasting_at_most(timelines(&[Family::Pause], 1..=1), Duration::from_millis(200));
-    let property = Property::new(cases_of(cluster.until(20 * SECOND), faults)).cases(1);
-
-    let report = property.recovers_within(5 * SECOND).must_fail().unwrap().to_string();
-    let report = Vec::from_iter(report.split_whitespace()).join(" ");
+    let report = report_of_long_outage(cluster);
     assert!(report.contains("cause controller orders `crash n2 n5 for 8s` at T+06.0"), "{report}");
 }
 
@@ -110,11 +111,7 @@ fn a_step_that_only_lets_a_rollout_continue_is_not_named() {
         }
         watch(platform).await;
     });
-    let faults = lasting_at_most(timelines(&[Family::Pause], 1..=1), Duration::from_millis(200));
-    let property = Property::new(cases_of(cluster.until(20 * SECOND), faults)).cases(1);
-
-    let report = property.recovers_within(5 * SECOND).must_fail().unwrap().to_string();
-    let report = Vec::from_iter(report.split_whitespace()).join(" ");
+    let report = report_of_long_outage(cluster);
     assert!(report.contains("cause controller orders `crash n2 n5 for 8s` at T+03.0"), "{report}");
 }
 

@@ -59,6 +59,7 @@ impl ClusterState {
     pub fn to_scenario(&self) -> Scenario {
         let case = &cases(self)[0];
         let mut scenario = Scenario { description: Some(assumptions(self, case)), ..scenario(self, case) };
+        scenario.cluster.imported = Some(true);
         scenario.timeline.extend(final_check(self, scenario.until));
         scenario
     }
